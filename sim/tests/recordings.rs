@@ -1,8 +1,9 @@
-//! Recordings of real clusters: ours shows the same, step by step.
+//! Replays recordings of real clusters. The simulated cluster must match each recording step by step.
 //!
-//! A test each, named by release and story: `2.8.2/leader-killed`. `TRIAL_CLUSTERS=DIRECTORY`: others than those in
-//! `sim/vectors/clusters`. What had to be forced stands in a snapshot, so that a race that was none before is seen
-//! (`TRIAL_BLESS=1` writes it). A recording with one fact changed must differ in that step.
+//! Each recording is one test, named by release and story: `2.8.2/leader-killed`. `TRIAL_CLUSTERS=DIRECTORY` uses other
+//! recordings than those in `sim/vectors/clusters`. The races whose outcome had to be forced are stored in a snapshot,
+//! so that a new race is noticed (`TRIAL_BLESS=1` writes the snapshot). A recording with one changed value must differ
+//! in the changed step.
 
 mod json_files;
 
@@ -15,20 +16,23 @@ use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
 
-/// Where what was forced is kept.
+/// The directory of the snapshots that list the forced races.
 const FORCED: &str = "sim/tests/snapshots/recordings";
 
 fn main() -> std::process::ExitCode {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace");
-    std::env::set_current_dir(root).expect("the repository is there");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
+    std::env::set_current_dir(root).expect("the repository exists");
     let given = std::env::var_os("TRIAL_CLUSTERS").map(PathBuf::from);
     let directory = given.clone().unwrap_or_else(|| PathBuf::from("sim/vectors/clusters"));
     let files = json_files::below(&directory);
-    assert!(!files.is_empty(), "there are recordings in {}", directory.display());
+    assert!(!files.is_empty(), "there are no recordings in {}", directory.display());
     let is_ours = given.is_none();
     let mut tests = Vec::new();
     for file in files {
-        let name = file.strip_prefix(&directory).expect("it was found there").with_extension("");
+        let name = file
+            .strip_prefix(&directory)
+            .expect("the path is under the searched directory")
+            .with_extension("");
         let name = name.display().to_string();
         let (again, shown) = (file.clone(), name.clone());
         tests.push(Trial::test(name.clone(), move || equal(&file, is_ours.then_some(&shown))));
@@ -45,7 +49,7 @@ fn main() -> std::process::ExitCode {
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
 
-/// Ours shows what was recorded; what was forced is what was forced before.
+/// Checks that the simulated cluster matches the recording, and that the forced races match the snapshot.
 fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     let recording = Recording::read(file).map_err(|problem| problem.render(false))?;
     let comparison = compare(&recording);
@@ -59,7 +63,7 @@ fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
         return Ok(());
     }
     if std::env::var_os("TRIAL_BLESS").is_some_and(|wanted| wanted == "1") {
-        let directory = Path::new(&path).parent().expect("it lies in a directory");
+        let directory = Path::new(&path).parent().expect("the path has a parent");
         std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
         std::fs::write(&path, told).map_err(|error| error.to_string())?;
         return Ok(());
@@ -67,13 +71,13 @@ fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     Err(Failed::from(format!("{path} differs; TRIAL_BLESS=1 accepts it\n{told}")))
 }
 
-/// One fact after the other is changed: each is a difference, in its step.
+/// Changes one recorded value at a time, and checks that each change is reported as a difference in its step.
 fn changed(file: &Path) -> Result<(), Failed> {
     let text = std::fs::read_to_string(file).map_err(|error| error.to_string())?;
     let whole: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
     let looked = |step: &Value| step["then"].is_object();
-    let steps = whole["steps"].as_array().expect("it has steps");
-    let first = steps.iter().position(looked).expect("somebody looked");
+    let steps = whole["steps"].as_array().expect("the recording has steps");
+    let first = steps.iter().position(looked).expect("some step has an observed state");
     let of_quorum = whole.get("controllers").is_some();
     let changes = if whole.pointer("/start/transactionCoordinator").is_some() {
         transaction_changes(&whole, first)?
@@ -85,7 +89,7 @@ fn changed(file: &Path) -> Result<(), Failed> {
     for (what, step, path, value) in changes {
         let mut other = whole.clone();
         let place = format!("/steps/{step}{path}");
-        *other.pointer_mut(&place).ok_or(format!("{place} is there"))? = value;
+        *other.pointer_mut(&place).ok_or(format!("the recording has no {place}"))? = value;
         let source = Source::of("changed.json", &other.to_string());
         let recording = Recording::parse(source).map_err(|problem| problem.render(false))?;
         let comparison = compare_within(&recording, 12);
@@ -97,27 +101,27 @@ fn changed(file: &Path) -> Result<(), Failed> {
     Ok(())
 }
 
-/// What is changed, in which step, where in it, and into what.
+/// A change to a recording: its description, the step index, the JSON pointer within the step, and the new value.
 type Change = (&'static str, usize, String, Value);
 
 fn transaction_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
     let partitions = whole["steps"][first]["then"]["partitions"].as_object();
-    let of = partitions.and_then(|all| all.keys().next()).ok_or("it has a partition")?;
+    let of = partitions.and_then(|all| all.keys().next()).ok_or("the step has no partition")?;
     Ok(vec![
-        ("an epoch of a producer", first, "/then/transactionState/0/epoch".to_owned(), json!(7)),
+        ("a producer epoch", first, "/then/transactionState/0/epoch".to_owned(), json!(7)),
         ("a last stable offset", first, format!("/then/readers/read_committed/{of}/endOffset"), json!(77)),
     ])
 }
 
 fn zookeeper_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
-    let steps = whole["steps"].as_array().expect("it has steps");
-    // The first step that has something in the logs, and is played before anything is forced.
+    let steps = whole["steps"].as_array().expect("the recording has steps");
+    // The first step with a batch in a log. It is replayed before any race is forced.
     let written = steps.iter().position(|step| step.pointer("/then/replicas/0/1/batches/0").is_some());
-    let written = written.ok_or("nothing is written")?;
+    let written = written.ok_or("no step has a batch in a log")?;
     let produced = steps.iter().position(|step| step.pointer("/do/0/produce/told").is_some());
-    let produced = produced.ok_or("nothing is produced")?;
+    let produced = produced.ok_or("no step has a produce result")?;
     Ok(vec![
-        ("the alive", first, "/then/alive".to_owned(), json!([1])),
+        ("the live brokers", first, "/then/alive".to_owned(), json!([1])),
         ("the controller epoch", first, "/then/zookeeper/controllerEpoch".to_owned(), json!(7)),
         ("the leader epoch", first, "/then/zookeeper/state/0/value/leader_epoch".to_owned(), json!(1)),
         ("the znode's version", first, "/then/zookeeper/state/0/version".to_owned(), json!(1)),
@@ -126,42 +130,53 @@ fn zookeeper_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed>
         ("an epoch in a log", written, "/then/replicas/0/1/batches/0/epoch".to_owned(), json!(4)),
         ("a value in a log", written, "/then/replicas/0/1/batches/0/values".to_owned(), json!(["x"])),
         ("a log end", written, "/then/replicas/0/1/logEndOffset".to_owned(), json!(77)),
-        ("an answer", produced, "/do/0/produce/told/0".to_owned(), json!({"error": "TimeoutException"})),
+        (
+            "a produce result",
+            produced,
+            "/do/0/produce/told/0".to_owned(),
+            json!({"error": "TimeoutException"}),
+        ),
         ("a checkpoint", written, "/then/replicas/0/1/leaderEpochCheckpoint".to_owned(), json!(["3 0"])),
-        ("a replica more", written, "/then/replicas/0/1".to_owned(), Value::Null),
+        ("a missing replica", written, "/then/replicas/0/1".to_owned(), Value::Null),
     ])
 }
 
-/// Those of a cluster with controllers: of the first step, and of the first one that has a partition.
+/// Returns the changes for a KRaft recording: to the first observed step, and to the first step that has a partition.
 fn of_quorum_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
     let controllers = whole["steps"][first]["then"]["quorum"]["controllers"].as_object();
-    let controller = controllers.and_then(|all| all.keys().next()).ok_or("it has a controller")?;
+    let controller = controllers.and_then(|all| all.keys().next()).ok_or("the step has no controller")?;
     let leader = format!("/then/quorum/controllers/{controller}/leaderId");
     let mut all = vec![
-        ("the alive", first, "/then/alive".to_owned(), json!([1])),
+        ("the live brokers", first, "/then/alive".to_owned(), json!([1])),
         ("the active controller", first, "/then/quorum/activeController".to_owned(), json!(null)),
         ("a controller's leader", first, leader, json!(-1)),
         ("a registration", first, "/then/registrations/1/fenced".to_owned(), json!(true)),
         ("the metadata log", first, "/then/metadataLog".to_owned(), json!([])),
     ];
-    let steps = whole["steps"].as_array().expect("it has steps");
+    let steps = whole["steps"].as_array().expect("the recording has steps");
     let has_states =
         |step: &Value| step["then"]["states"].as_object().is_some_and(|states| !states.is_empty());
     let Some(step) = steps.iter().position(has_states) else { return Ok(all) };
-    let states = steps[step]["then"]["states"].as_object().expect("it was looked at");
-    let of = states.keys().next().ok_or("it has a partition")?;
+    let states = steps[step]["then"]["states"].as_object().expect("the step has partition states");
+    let of = states.keys().next().ok_or("the step has no partition")?;
     let state = |field: &str| format!("/then/states/{of}/{field}");
     all.extend([
         ("the partition epoch", step, state("partitionEpoch"), json!(7)),
         ("the order of the ISR", step, state("isr"), json!([3, 1, 2])),
         ("the metadata", step, format!("/then/partitions/{of}/leaderEpoch"), json!(7)),
         ("a log end", step, format!("/then/replicas/{of}/1/logEndOffset"), json!(77)),
-        ("an answer", step, "/do/0/told".to_owned(), json!({"error": "TimeoutException", "message": ""})),
+        (
+            "an operation's result",
+            step,
+            "/do/0/told".to_owned(),
+            json!({"error": "TimeoutException", "message": ""}),
+        ),
     ]);
     Ok(all)
 }
 
-/// Controller 104 gets a vote, and node 3 loses its own: then 1 and 104 are a majority of three, and notice that 2 is gone.
+/// Controller 104 is added as a voter and node 3 is removed. Nodes 1 and 104 are then a majority of the three voters,
+/// and can fence broker 2 after it is killed.
 fn voters_that_change() -> Result<(), Failed> {
     let text = r#"{"kafka": "4.0.2", "mode": "KRaft", "brokers": [1, 2, 3], "controllers": [1, 2, 3, 104], "settings": {},
       "features": "{kraft.version=FinalizedVersionRange[min_version_level:1, max_version_level:1]}",
@@ -182,7 +197,7 @@ fn voters_that_change() -> Result<(), Failed> {
     if comparison.difference.is_some() || comparison.needs.is_some() {
         return Err(Failed::from(told));
     }
-    // With four votes two are no majority: nobody is left who could notice.
+    // With four voters, two are not a majority, so no controller is active to fence broker 2.
     let keeps = text.replace("{\"remove_voter\": \"controller-3\", \"told\": \"ok\"},", "");
     let keeps = keeps.replace("\"remove_voter\": \"broker-3\", \"told\"", "\"wait_ms\": 0, \"note\"");
     let keeps = keeps.replace("{\"error\": \"VoterNotFoundException\"}", "\"nothing\"");
@@ -204,7 +219,7 @@ fn compare_with(name: &str, pointer: &str, value: Value) -> Result<Comparison, S
     Ok(compare_within(&read.map_err(|problem| problem.render(false))?, 16))
 }
 
-/// A wrong value in any of these fields is a difference in its step, or is refused with these words.
+/// A wrong value in any of these fields is a difference in its step, or is rejected with the given message.
 fn fields_that_are_compared() -> Result<(), Failed> {
     const NAME: &str = "kraft-4.4.0/last-replica-killed";
     for (pointer, value, expected) in [
@@ -224,7 +239,8 @@ fn fields_that_are_compared() -> Result<(), Failed> {
     Ok(())
 }
 
-/// A follower's checkpoint may show the value before its last write. An older value differs, and so does the leader's.
+/// A follower's checkpoint may still hold its previous value. An older value is a difference, and so is the previous
+/// value at the leader.
 fn late_checkpoint() -> Result<(), Failed> {
     // Step 5 appends the record at offset 6, and broker 1 is the leader.
     for (broker, offset, differs_in) in [(2, 6, None), (2, 5, Some(5)), (1, 6, Some(5))] {
@@ -242,7 +258,7 @@ fn late_checkpoint() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Every bad recording has its own error.
+/// Each invalid recording is rejected with a specific error.
 fn bad_input() -> Result<(), Failed> {
     let good = r#"{"kafka": "2.8.2", "mode": "ZooKeeper", "brokers": [1, 2], "settings": {}, "steps": [
       {"words": "w", "do": [{"create_topic": {"name": "t", "assignment": [[1, 2]]}}],
@@ -252,10 +268,10 @@ fn bad_input() -> Result<(), Failed> {
     read(good).map_err(|problem| problem.render(false))?;
     for (from, to, expected) in [
         (good, "", "is empty"),
-        ("{\"kafka\"", "[\"kafka\"", "not JSON"),
-        ("\"mode\": \"ZooKeeper\"", "\"mode\": \"KRaft\"", "cannot do without ZooKeeper"),
+        ("{\"kafka\"", "[\"kafka\"", "invalid JSON"),
+        ("\"mode\": \"ZooKeeper\"", "\"mode\": \"KRaft\"", "requires ZooKeeper"),
         ("\"mode\": \"ZooKeeper\"", "\"mode\": \"Raft\"", "expected `ZooKeeper` or `KRaft`"),
-        ("\"kafka\": \"2.8.2\"", "\"kafka\": \"4.0.2\"", "knows no ZooKeeper"),
+        ("\"kafka\": \"2.8.2\"", "\"kafka\": \"4.0.2\"", "does not support ZooKeeper"),
         ("2.8.2", "2.8.77", "2.8.77"),
         ("\"kafka\": \"2.8.2\", ", "", "`kafka` is missing"),
         ("\"settings\": {}", "\"settings\": {\"no.such.setting\": 1}", "no.such.setting"),
@@ -271,8 +287,8 @@ fn bad_input() -> Result<(), Failed> {
         ("\"name\": \"t\", ", "", "`name` is missing"),
     ] {
         let text = good.replacen(from, to, 1);
-        assert_ne!(text, good, "{from} is in it");
-        let Err(problem) = read(&text) else { return Err(Failed::from(format!("{to} is taken"))) };
+        assert_ne!(text, good, "the valid recording does not contain {from}");
+        let Err(problem) = read(&text) else { return Err(Failed::from(format!("{to} was accepted"))) };
         let said = problem.render(false);
         if !said.contains(expected) {
             return Err(Failed::from(format!("{to}: {said}")));

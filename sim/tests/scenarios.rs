@@ -1,12 +1,12 @@
-//! Every scenario in every era of its verdicts: a test each, picked by name like any other.
+//! Runs every scenario in every release that it has a verdict for. Each pair is one test, and can be selected by name.
 //!
-//! - `truncation/high-watermark::eras` runs it in all of them with seed 0, which is calm. From these runs come the story that the
-//!   snapshot keeps, the table of eras, and what the museum has to know.
-//! - `truncation/high-watermark::0.10.2.2` runs it in one era from a few more seeds, which must come to the same verdict. There every
-//!   checker is compared with its own recomputation from scratch.
+//! - `truncation/high-watermark::eras` runs the scenario in all its releases with seed 0, which has no jitter. These
+//!   runs produce the story snapshot and the table of releases, and are checked against the bug catalogue.
+//! - `truncation/high-watermark::0.10.2.2` runs the scenario in one release with a few more seeds, which must give the
+//!   same verdict. In these runs every checker is compared with a full recomputation of its state.
 //!
-//! - `TRIAL_SEED=7`, `TRIAL_SEEDS=0..100`, or madsim's `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM`: other seeds.
-//! - `TRIAL_BLESS=1`: snapshots are written. Read their diff, commit only what can be explained.
+//! - `TRIAL_SEED=7`, `TRIAL_SEEDS=0..100`, or madsim's `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` select other seeds.
+//! - `TRIAL_BLESS=1` writes the snapshots. Read their diff, and commit only changes that you can explain.
 
 mod json_files;
 mod pages;
@@ -30,20 +30,23 @@ use trial::scenario::what_if;
 use trial::trace::Zoom;
 use trial::world::World;
 
-/// Seeds that are tried beside the calm one if nobody asks for others.
+/// The seeds that are run in addition to seed 0, unless the environment selects others.
 const SEEDS: RangeInclusive<u64> = 1..=3;
 
 fn main() -> std::process::ExitCode {
     trial::tracing_log::set_up_from_environment();
-    // Names of files in messages are those of the repository, wherever the test is started.
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace");
-    std::env::set_current_dir(root).expect("the repository is there");
-    let seeds = seeds().expect("the seeds asked for");
+    // Makes file names in messages relative to the repository, wherever the test is started.
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
+    std::env::set_current_dir(root).expect("the repository exists");
+    let seeds = seeds().expect("the environment names valid seeds");
     let files = json_files::below(Path::new("scenarios"));
-    assert!(!files.is_empty(), "there are scenarios");
+    assert!(!files.is_empty(), "no scenario files were found");
     let mut tests = Vec::new();
     for file in files {
-        let name = file.strip_prefix("scenarios").expect("it was found there").with_extension("");
+        let name = file
+            .strip_prefix("scenarios")
+            .expect("the path is under the searched directory")
+            .with_extension("");
         let name = name.display().to_string();
         match parse::read(&file, None, &[]) {
             Err(problem) => {
@@ -65,7 +68,7 @@ fn main() -> std::process::ExitCode {
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
 
-/// The seeds asked for by the environment.
+/// Returns the seeds that the environment selects, or the default seeds.
 fn seeds() -> Result<RangeInclusive<u64>, String> {
     Ok(trial::library::seeds::asked().map_err(|problem| problem.to_string())?.unwrap_or(SEEDS))
 }
@@ -78,13 +81,13 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
             world.checks.compare_with_full();
         }
     };
-    // What was found may hang on moments: its file names the one seed it is about.
+    // A scenario found by exploration may depend on exact timing, so its file names the one seed to run.
     let own = ready.scenario().seed;
     for seed in own.map_or(seeds, |seed| seed..=seed) {
         let result = run_prepared(ready, era, seed, false, Budget::default(), &prepare);
         let mut result = result.map_err(|problem| problem.render(false))?;
         if !differences(ready.verdict(era), &result).is_empty() {
-            // A step may have its effect in another era alone: this looks there, too.
+            // A step may have an effect only in another release. `run` checks the other releases too.
             result = run(ready, era, seed, false).map_err(|problem| problem.render(false))?;
         }
         as_written(ready, &result)?;
@@ -96,12 +99,13 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
     Ok(())
 }
 
-/// Whether checkers are compared with their recomputation there. It takes long in the longest scenarios: one era of them is enough.
+/// Whether checkers are compared with a full recomputation in this release. That is slow in the longest scenarios, so
+/// they do it only in their first release.
 fn can_be_recomputed(ready: &Ready, index: usize) -> bool {
     index == 0 || !json_files::is_long(Path::new(&ready.parsed.source.name))
 }
 
-/// Whether a run came to the verdict of its file.
+/// Fails unless the run has the verdict that its file expects.
 fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
     let lines = differences(ready.verdict(&result.era), result);
     if lines.is_empty() {
@@ -109,14 +113,17 @@ fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
     }
     let (file, era, seed) = (&ready.parsed.source.name, &result.era, result.seed);
     let again = format!("trial run {file} --era {era} --seed {seed}");
-    Err(Failed::from(format!("not as written; again with: {again}\n{}", lines.join("\n"))))
+    Err(Failed::from(format!("not as written; reproduce with: {again}\n{}", lines.join("\n"))))
 }
 
-/// Where the story of an era is kept: `x.snap` for the first that is traced, `x.2.8.2.snap` for others.
+/// Returns the path of a release's story snapshot: `x.snap` for the first traced release, `x.2.8.2.snap` for others.
 fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     let release = ready.eras[index].release;
     let traced: Vec<_> = match &ready.scenario().trace {
-        Some(names) => names.iter().map(|name| eras::read(name).expect("it was checked").release).collect(),
+        Some(names) => names
+            .iter()
+            .map(|name| eras::read(name).expect("the release name was validated").release)
+            .collect(),
         None => vec![ready.eras[0].release],
     };
     match traced.iter().position(|traced| *traced == release)? {
@@ -125,7 +132,7 @@ fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     }
 }
 
-/// Neighbouring eras whose verdicts differ though no rule makes the difference: scenario, the later of the two, and why.
+/// Adjacent releases whose verdicts differ without a deciding rule: the scenario, the later release, and the reason.
 const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     ("consumer/slow-link", "2.0.1", CONSUMERS_TIME_OUT),
     ("consumer/slow-link-threshold", "2.0.1", CONSUMERS_TIME_OUT),
@@ -140,14 +147,14 @@ const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     (
         "quorum/empty-disk-in-the-isr",
         "3.5.2",
-        "Fetch and AlterPartition name the life of a follower from 3.5 on (KIP-903)",
+        "Fetch and AlterPartition carry a follower's broker epoch from 3.5 on (KIP-903)",
     ),
     ("quorum/eligible-leader-replica", "4.1.2", ELIGIBLE_REPLICAS),
     ("truncation/stale-epoch-end-response", "2.1.0", "weak-isr is in force from 2.1 on (KIP-320)"),
     (
         "truncation/same-leader-again",
         "0.11.0.3",
-        "records of 0.10.2 carry no epoch, of which prefix-per-epoch speaks",
+        "records of 0.10.2 carry no leader epoch, which prefix-per-epoch needs",
     ),
     ("transactions/late-end-txn", "4.0.2", OWN_EPOCHS),
     ("truncation/fetch-session-stale-epoch", "2.1.1", "weak-isr is in force from 2.1 on (KIP-320)"),
@@ -158,7 +165,7 @@ const OWN_EPOCHS: &str =
     "new clusters have transaction.version 2 from 4.0 on: each transaction has an epoch of its own (KIP-890)";
 const ELIGIBLE_REPLICAS: &str = "new clusters have eligible leader replicas from 4.1 on (KIP-966)";
 const NO_ZOOKEEPER: &str = "without ZooKeeper every broker reads each change in the metadata log, in order";
-const CONSUMERS_TIME_OUT: &str = "consumers wait 30 s for an answer from 2.0 on, and 305 s before (KIP-266)";
+const CONSUMERS_TIME_OUT: &str = "consumers wait 30 s for a response from 2.0 on, and 305 s before (KIP-266)";
 
 fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
     let mut results = Vec::new();
@@ -170,16 +177,16 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
         }
         results.push(result);
     }
-    // The same rules, the same verdict: where verdicts differ, a rule is named, or it is known why there is none.
+    // Where two verdicts differ, there must be a deciding rule, or an entry in `MORE_THAN_RULES`.
     for (earlier, later, deciding) in decisive::differences(ready, &results) {
         in_the_museum(ready, [&results[earlier], &results[later]], &deciding)?;
         let later = results[later].era.release.to_string();
         let is_known = MORE_THAN_RULES.iter().any(|(known, era, _)| *known == name && *era == later);
         if deciding.rules.is_empty() != is_known {
             let said = if is_known {
-                "a rule makes the difference after all"
+                "there is a deciding rule, so remove the entry from MORE_THAN_RULES"
             } else {
-                "no rule makes the difference"
+                "the verdicts differ, but there is no deciding rule"
             };
             return Err(Failed::from(format!("{later} and the era before it: {said}")));
         }
@@ -192,15 +199,15 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
     compare(ready, &PathBuf::from(format!("snapshots/{name}.eras.snap")), &text)
 }
 
-/// A rule that makes the difference between an era that breaks a property and a later one that does not mends a flaw: the museum must
-/// list it.
+/// If a rule decides between a release that violates a property and a later release that does not, the rule fixes a
+/// bug. Checks that the bug catalogue lists that bug.
 fn in_the_museum(
     ready: &Ready,
     [earlier, later]: [&RunResult; 2],
     deciding: &Deciding,
 ) -> Result<(), Failed> {
-    let is_mended = !earlier.verdict.violates.is_empty() && later.verdict.violates.is_empty();
-    if !is_mended || deciding.rules.is_empty() || !ready.scenario().rules.0.is_empty() {
+    let is_fixed = !earlier.verdict.violates.is_empty() && later.verdict.violates.is_empty();
+    if !is_fixed || deciding.rules.is_empty() || !ready.scenario().rules.0.is_empty() {
         return Ok(());
     }
     let values = later.era.rules.values();
@@ -210,11 +217,13 @@ fn in_the_museum(
     };
     match deciding.rules.iter().any(is_listed) {
         true => Ok(()),
-        false => Err(Failed::from(format!("{}: FLAWS lacks what {:?} mends", later.era, deciding.rules))),
+        false => {
+            Err(Failed::from(format!("{}: FLAWS has no bug that {:?} fixes", later.era, deciding.rules)))
+        }
     }
 }
 
-/// The pages of the course and of the matrix are what the files say.
+/// Checks that the course page and the matrix page match the scenario files.
 fn course() -> Result<(), Failed> {
     let files = json_files::below(Path::new("scenarios"));
     let all: Result<Vec<Ready>, _> = files.iter().map(|file| parse::read(file, None, &[])).collect();
@@ -225,7 +234,7 @@ fn course() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Holds a text against its snapshot, which has the form of insta's, so that its tools can be used.
+/// Compares a text with its snapshot. The snapshot is in insta's format, so that insta's tools can be used.
 fn compare(ready: &Ready, path: &Path, text: &str) -> Result<(), Failed> {
     let head =
         format!("---\nsource: sim/tests/scenarios.rs\ninput_file: {}\n---\n", ready.parsed.source.name);
@@ -243,13 +252,13 @@ fn compare(ready: &Ready, path: &Path, text: &str) -> Result<(), Failed> {
     }
     let Some(old) = old else {
         return Err(Failed::from(format!(
-            "{} is not there; TRIAL_BLESS=1 writes it\n{text}",
+            "{} does not exist; TRIAL_BLESS=1 writes it\n{text}",
             path.display()
         )));
     };
     let mut said = format!("{} differs; TRIAL_BLESS=1 accepts it\n", path.display());
     let diff = TextDiff::from_lines(&old, &new);
     write!(said, "{}", diff.unified_diff().context_radius(3).header("snapshot", "now"))
-        .expect("a string takes all");
+        .expect("writing to a string cannot fail");
     Err(Failed::from(said))
 }

@@ -1,5 +1,5 @@
-//! Looking on changes nothing. Alone in its process: whether a trace point is on is one static for all threads, and a
-//! test beside this one could switch it off.
+//! Checks that tracing does not change a run. This test has its own process, because whether a trace point is enabled
+//! is a static shared by all threads, and another test could disable it.
 
 mod probe;
 
@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use tracing_subscriber::fmt::MakeWriter;
 
 #[test]
-fn looking_on_changes_nothing_and_shows_virtual_time() {
+fn tracing_does_not_change_the_run_and_shows_virtual_time() {
     let unseen = run(&mut workload(2), 2, |_, _| ());
     let seen = Output::default();
     let subscriber = trial::tracing_log::subscriber("trace", seen.clone()).unwrap();
@@ -25,7 +25,7 @@ fn looking_on_changes_nothing_and_shows_virtual_time() {
     assert!(text.contains("trial::net: sent"), "{}", &text[..2000]);
 }
 
-/// Where a test's traces go.
+/// A buffer that collects the trace output.
 #[derive(Clone, Default)]
 struct Output(Arc<Mutex<Vec<u8>>>);
 

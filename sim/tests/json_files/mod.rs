@@ -1,8 +1,8 @@
-//! The JSON files below a directory: scenarios, recordings.
+//! Lists the JSON files under a directory, such as scenarios and recordings.
 
 use std::path::{Path, PathBuf};
 
-/// All of them, in order.
+/// Returns all JSON files under `directory`, sorted by path.
 pub fn below(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     walk(directory, &mut files);
@@ -13,16 +13,18 @@ pub fn below(directory: &Path) -> Vec<PathBuf> {
 /// All scenarios of the repository.
 #[allow(dead_code, reason = "not every test is about scenarios")]
 pub fn scenarios() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
     let files = below(&root.join("scenarios"));
-    assert!(files.len() > 40, "the scenarios are where they are looked for");
+    assert!(files.len() > 40, "too few scenario files were found");
     files
 }
 
-/// Whether a scenario takes as long as fifty others: the reference run, and consumers that spin.
+/// Whether a scenario takes about fifty times as long as others: the reference run, and those with busy-looping
+/// consumers.
 #[allow(dead_code, reason = "not every test is about scenarios")]
 pub fn is_long(file: &Path) -> bool {
-    const LONG: [&str; 3] = ["reference.json", "cooperative-livelock.json", "member-that-never-revokes.json"];
+    const LONG: [&str; 3] =
+        ["reference.json", "cooperative-livelock.json", "stuck-member-blocks-rebalance.json"];
     LONG.iter().any(|name| file.ends_with(name))
 }
 

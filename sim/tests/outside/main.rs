@@ -1,26 +1,27 @@
-//! The example of somebody else's crate, `examples/own-tests`, outside the repository: it compiles without any flag, bare (no
-//! madsim host), and its tests pass.
+//! Builds the example of a user's crate, `examples/own-tests`, outside the repository. It must compile without flags
+//! and without a madsim host, and its tests must pass.
 //!
-//! - From the packages, as a registry would give them: what is not in them is missed here. Its program comes to the same
-//!   hashes as we do. The example of each released commit passes too, with its source unedited.
-//! - From a git URL, as the README has it: that of the last commit here.
+//! - From the packages, as a registry would serve them, which detects files missing from a package. The example's
+//!   program must produce the same hashes as this build. The example of each released commit must pass too, with its
+//!   source unedited.
+//! - From a git URL, as the README describes. This uses the last commit of this repository.
 //!
-//! Takes minutes, since everything is compiled once more; CI asks for it with `-- --ignored`.
+//! These tests take minutes, because everything is compiled again. CI runs them with `-- --ignored`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What the example says of where `trial` is.
+/// The example's path dependency on `trial`, as written in its manifest.
 const PATH: &str = "path = \"../..\"";
 
 /// The released commits (`docs/promises.md`).
 const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
 
-/// Trials of each profile and release that must come to the same hashes.
+/// The number of trials per profile and release whose hashes are compared.
 const TRIALS: u64 = 10;
 
-/// What else is run there: the hash over so many trials.
-const HASHES: &str = r#"//! The hashes over trials: how many, then profile and release of each.
+/// A program that is added to the example. It prints the combined hash of a number of trials.
+const HASHES: &str = r#"//! Prints hashes of trials. Arguments: the trial count, then profile and release pairs.
 fn main() {
     let given: Vec<String> = std::env::args().skip(1).collect();
     let trials = given[0].parse().expect("a number");
@@ -31,10 +32,10 @@ fn main() {
 }
 "#;
 
-/// Copies a directory, but for what is built and found.
+/// Copies a directory, except for `target` and `found`.
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("the directory is made");
-    for entry in std::fs::read_dir(from).expect("the directory is there") {
+    for entry in std::fs::read_dir(from).expect("the directory exists") {
         let entry = entry.expect("the entry can be read");
         let (name, path) = (entry.file_name(), entry.path());
         if path.is_dir() && name != "target" && name != "found" {
@@ -45,16 +46,16 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Where things are built. Kept, so that the next time takes seconds.
+/// Returns a build directory. It is kept between runs, so that a rebuild takes seconds.
 fn kept(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
 }
 
-/// Runs a program without what Cargo and Trial would take from the environment, and returns what it printed.
+/// Runs a program without the environment variables that Cargo and Trial read, and returns its standard output.
 fn run(program: &str, directory: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new(program);
     command.args(arguments).current_dir(directory).env("CARGO_TARGET_DIR", kept("outside"));
-    // As a release is in what may change a hash; nobody debugs here, and without that a third less is written.
+    // Matches a release build in the settings that could affect a hash. Omitting debug information writes a third less.
     for setting in ["DEBUG", "DEBUG_ASSERTIONS", "OVERFLOW_CHECKS"] {
         command.env(format!("CARGO_PROFILE_DEV_{setting}"), "false");
     }
@@ -73,11 +74,11 @@ fn cargo(directory: &Path, arguments: &[&str]) -> String {
 }
 
 fn repository() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace")
 }
 
-/// A copy of the example outside the repository, from a commit or else from the working tree. It takes `trial` from `from`, and
-/// `more` is appended to its manifest.
+/// Copies the example out of the repository, from `commit` or else from the working tree. `from` replaces the source of
+/// its `trial` dependency, and `more` is appended to its manifest.
 fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
     const EXAMPLE: &str = "sim/examples/own-tests";
     let outside = tempfile::tempdir().expect("a directory");
@@ -98,7 +99,7 @@ fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
     outside
 }
 
-/// Makes a package and unpacks it. One that is as it was stays as it is, so that nothing is compiled anew.
+/// Unpacks a built package. An unchanged package is not unpacked again, so that Cargo does not recompile it.
 fn unpacked(name: &str) -> PathBuf {
     let packages = kept("packages");
     let whole = format!("{name}-{}", env!("CARGO_PKG_VERSION"));
@@ -108,7 +109,7 @@ fn unpacked(name: &str) -> PathBuf {
     let read = |path: &Path| std::fs::read(path).ok();
     if read(&made) != read(&before) || !directory.is_dir() {
         let _ = std::fs::remove_dir_all(&directory);
-        // Not with the times of the archive, by which Cargo would take the files for old.
+        // `-m` discards the archive's modification times, which would make Cargo treat the files as unchanged.
         run("tar", &packages, &["-xzmf", &made.display().to_string()]);
         std::fs::copy(&made, before).expect("the package is kept");
     }
@@ -165,7 +166,7 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "../scenarios/truncation/high-watermark.json",
     ] {
         let scenario = Path::new(env!("CARGO_MANIFEST_DIR")).join(scenario);
-        let runs = trial::scenario(&scenario).seeds(3..4).run().expect("the scenario is good");
+        let runs = trial::scenario(&scenario).seeds(3..4).run().expect("the scenario is valid");
         let here = runs.iter().map(|run| {
             let result = &run.result;
             format!("{} {:016x} {}", result.era, result.hash, result.verdict)

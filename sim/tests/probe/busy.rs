@@ -1,4 +1,4 @@
-//! A busy world of probes, and faults drawn from a number of their own: what the tests of determinism run.
+//! The workload of the determinism tests: a busy world of probes, with faults derived from a separate seed.
 
 use super::world;
 use kafka::command::Command;
@@ -9,7 +9,7 @@ use trial::world::{MessageFate, MessageMatch, Side, Survives, World};
 
 pub const NODES: u64 = 4;
 
-/// A busy world: every node talks to every other on two channels; commands of all kinds, given ahead.
+/// Builds a world in which every node sends to every other node on two channels. All commands are scheduled in advance.
 pub fn workload(seed: u64) -> World {
     let mut world = world(NODES as usize, seed);
     let mut at = 0;
@@ -34,7 +34,7 @@ pub fn workload(seed: u64) -> World {
     world
 }
 
-/// Faults drawn from a number of their own, not from the world's.
+/// Injects one fault, chosen by `draw` and not by the world's own random numbers.
 pub fn interfere(world: &mut World, draw: u64) {
     let node = |shift: u32| NodeId((draw >> shift) as u16 % NODES as u16);
     match draw % 14 {
@@ -62,7 +62,7 @@ pub fn interfere(world: &mut World, draw: u64) {
     }
 }
 
-/// Runs `world` to its end with a fault every few milliseconds, and shows each fault's number first.
+/// Runs `world` to its end with a fault every 3 ms. Calls `each` with the fault's number before injecting the fault.
 pub fn run(world: &mut World, faults: u64, mut each: impl FnMut(u64, &World)) -> (u64, u64) {
     let done = world.now().0 / 3_000;
     for number in done..60 {

@@ -1,20 +1,20 @@
-//! A node for tests: it does what its commands say and writes down everything it is given, with the time.
+//! A probe is a node for tests. It executes its commands, and logs every input with its time.
 //!
-//! Commands are words in [`Command::DeleteZnode`], the one command that carries free text:
+//! Commands are passed as text in [`Command::DeleteZnode`], the only command that carries free text:
 //!
-//! | words                        | what it does                                                      |
+//! | command                      | effect                                                            |
 //! |------------------------------|-------------------------------------------------------------------|
-//! | `connect N C`, `close N C`   | opens, closes channel `C` to node `N`                             |
+//! | `connect N C`, `close N C`   | opens or closes channel `C` to node `N`                           |
 //! | `send N C NAME`              | sends a request called `NAME`                                     |
-//! | `send0 N C NAME`             | sends one that wants no answer                                    |
-//! | `park`, `serve`, `reply`     | parks requests from now on, answers at once, answers the oldest   |
+//! | `send0 N C NAME`             | sends a request that expects no response                          |
+//! | `park`, `serve`, `reply`     | holds requests, responds at once, responds to the oldest held one |
 //! | `hangup`                     | closes the connection of the newest request                       |
-//! | `alarm T`, `clear`           | wants to be woken at `T` µs, no more                              |
-//! | `spin T`                     | wants to be woken without end until `T` µs                        |
-//! | `push`, `draw`, `exit`       | pushes a watch event, draws a number, ends itself                 |
-//! | `write`, `flush`             | appends a byte to `/file`, flushes it and its name                |
+//! | `alarm T`, `clear`           | sets a wake-up at `T` µs, clears the wake-up                      |
+//! | `spin T`                     | requests wake-ups continuously until `T` µs                       |
+//! | `push`, `draw`, `exit`       | pushes a watch event, takes a random number, exits                |
+//! | `write`, `flush`             | appends a byte to `/file`, flushes the file and its name          |
 
-#![allow(dead_code, reason = "each test file uses its part")]
+#![allow(dead_code, reason = "each test file uses only some of these helpers")]
 
 pub mod busy;
 
@@ -116,7 +116,7 @@ impl Node for Probe {
             Input::PeerGone { .. } => "peer gone".to_owned(),
             Input::Wake => "wake".to_owned(),
             Input::Command(Command::DeleteZnode(words)) => format!("told {words}"),
-            Input::Command(other) => panic!("a probe knows no {other:?}"),
+            Input::Command(other) => panic!("a probe does not support {other:?}"),
         };
         match input {
             Input::Wake => {
@@ -164,14 +164,14 @@ fn response(request: &Request) -> Response {
 fn name_of(request: &Request) -> &'static str {
     match request {
         Request::Metadata(metadata) => metadata.topics.as_ref().unwrap()[0].name(),
-        other => panic!("a probe sends no {other:?}"),
+        other => panic!("unexpected request from a probe: {other:?}"),
     }
 }
 
 fn name_in(response: &Response) -> &'static str {
     match response {
         Response::Metadata(metadata) => metadata.topics[0].topic.name(),
-        other => panic!("a probe answers no {other:?}"),
+        other => panic!("unexpected response from a probe: {other:?}"),
     }
 }
 
@@ -188,16 +188,16 @@ fn channel_name(channel: Channel) -> String {
         Channel::Data => "data".to_owned(),
         Channel::ZooKeeper => "zk".to_owned(),
         Channel::Fetcher(number) => number.to_string(),
-        other => panic!("a probe has no {other:?}"),
+        other => panic!("a probe does not use channel {other:?}"),
     }
 }
 
-/// What a step costs in these tests.
+/// The CPU time of one node step in these tests.
 pub const COST: Micros = Micros(10);
-/// One way.
+/// The one-way network latency.
 pub const LATENCY: Micros = Micros(1000);
 
-/// A world of this many probes. Seed 0: 1 ms each way, no jitter.
+/// Builds a world of `nodes` probes. With seed 0, the latency is 1 ms each way, without jitter.
 pub fn world(nodes: usize, seed: u64) -> World {
     world_with(nodes, seed, NetworkSpec::default())
 }
@@ -222,18 +222,18 @@ pub fn world_with(nodes: usize, seed: u64, network: NetworkSpec) -> World {
     World::with_processes(&spec, &options, |_, _| Process::Custom(Box::new(Probe::default())))
 }
 
-/// Tells a probe to do something, now.
+/// Sends a command to a probe at the current time.
 pub fn tell(world: &mut World, node: u16, words: &str) {
     world.command(NodeId(node), Command::DeleteZnode(words.to_owned()));
 }
 
-/// Lets so many microseconds pass.
+/// Advances the world by `micros` microseconds.
 pub fn pass(world: &mut World, micros: u64) {
     let until = world.now() + Micros(micros);
     while world.step(until).is_some() {}
 }
 
-/// Tells, and lets it be done.
+/// Sends a command to a probe, and advances time until the probe has executed it.
 pub fn order(world: &mut World, node: u16, words: &str) {
     tell(world, node, words);
     pass(world, 100);
@@ -244,13 +244,13 @@ pub fn probe(world: &World, node: u16) -> &Probe {
     world.nodes.custom(NodeId(node)).expect("a probe")
 }
 
-/// What a probe has written down, without times, from its first connection on.
+/// Returns a probe's log, without times and without the `start` entries.
 pub fn log(world: &World, node: u16) -> Vec<&str> {
     let lines = probe(world, node).log.iter().map(|(_, line)| line.as_str());
     lines.filter(|line| *line != "start").collect()
 }
 
-/// When a probe wrote a line.
+/// Returns the time at which a probe first logged `line`, in microseconds.
 pub fn when(world: &World, node: u16, line: &str) -> u64 {
     let found = probe(world, node).log.iter().find(|(_, written)| written == line);
     found.unwrap_or_else(|| panic!("{line}: {:?}", probe(world, node).log)).0.0

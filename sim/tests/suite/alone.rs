@@ -1,5 +1,5 @@
-//! The binary alone, in an empty folder: every example of every `--help` does what it says, and stories are those of the
-//! repository.
+//! Runs the binary in an empty folder. Every example of every `--help` must work there, and the built-in stories must
+//! equal those of the repository.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -10,7 +10,7 @@ fn trial(directory: &Path, arguments: &[&str]) -> Output {
     command.output().expect("the command starts")
 }
 
-/// What it printed; it must end with one of these codes.
+/// Runs `trial`, asserts that the exit code is one of `codes`, and returns the standard output.
 fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
     let output = trial(directory, arguments);
     let (text, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
@@ -19,7 +19,7 @@ fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
     text.into_owned()
 }
 
-/// Flags that end a long search sooner, by command: what an example says of them gives way.
+/// For each command, the flags that shorten a long search. These values replace those of an example.
 const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("explore", &[("--trials", "20"), ("--for", "2s")]),
     ("museum", &[("--trials", "1"), ("--shrink", "1s")]),
@@ -28,21 +28,21 @@ const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("why", &[("--moments", "4"), ("--futures", "2")]),
 ];
 
-/// These search on unless they are told how long.
+/// The commands that search for a long time unless a flag limits them.
 const ENDLESS: [&str; 3] = ["explore", "shrink", "why"];
 
-/// What no flag makes short, and where it is tested.
+/// The flags whose examples cannot be shortened and are skipped, each with the place where it is tested.
 const EXCEPTED: [(&str, &str); 1] =
-    [("--planted", "each mutation is looked for in turn: tests/suite/museum.rs looks for one")];
+    [("--planted", "searches for each planted bug in turn; tests/suite/museum.rs searches for one")];
 
-/// The commands of a page of help: `a && b` are two, and what follows two spaces is about them.
+/// Extracts the example commands of a help page. `a && b` is two commands, and text after two spaces is a description.
 fn examples(page: &str) -> Vec<Vec<String>> {
     let lines = page.lines().skip_while(|line| !line.starts_with("Example")).skip(1);
     let lines =
         lines.take_while(|line| line.starts_with("  ")).filter_map(|line| line.strip_prefix("  trial "));
     let command = |text: &str| {
         let text = text.split(" > ").next().unwrap_or(text).trim().trim_start_matches("trial ");
-        // No example has more than one text in quotes.
+        // No example has more than one quoted argument.
         let parts: Vec<&str> = text.split('"').collect();
         let words = |part: &str| part.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         match parts[..] {
@@ -55,7 +55,7 @@ fn examples(page: &str) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// The same, but soon over.
+/// Rewrites an example command so that it finishes quickly.
 fn shorter(mut words: Vec<String>) -> Vec<String> {
     let name = words[0].clone();
     let flags = SHORTER.iter().find(|(command, _)| *command == name).map_or(&[][..], |(_, flags)| flags);
@@ -67,11 +67,11 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
         }
     }
     if let Some(all) = words.iter_mut().find(|word| *word == "scenarios") {
-        // Every verdict of every story is another test's, and CI runs them all with the release build.
-        *all = "regressions".to_owned();
+        // Another test checks the verdicts of all stories, and CI runs them all with the release build.
+        *all = "durability".to_owned();
     }
     if name == "museum" && is_shorter && !words.iter().any(|word| word == "--era") {
-        // Of one release, not of each.
+        // Explores one release instead of all releases.
         words.extend(["--era", "2.8.0"].map(str::to_owned));
     }
     if ENDLESS.contains(&name.as_str()) && !is_shorter {
@@ -86,7 +86,7 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
     let front = said(nowhere.path(), &["--help"], &[0]);
     let commands =
         front.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    // What a command is for may go on in the next line, further to the right.
+    // A command's description may continue on the next line, with more indentation.
     let commands = commands.filter_map(|line| line.strip_prefix("  ").filter(|line| !line.starts_with(' ')));
     let commands: Vec<&str> = commands.filter_map(|line| line.split_whitespace().next()).collect();
     assert!(
@@ -99,7 +99,7 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
     for (command, page) in pages {
         let examples = examples(&page);
         assert!(!examples.is_empty(), "{command} has no example:\n{page}");
-        // What one makes, the next may need.
+        // The examples of a page share a directory, because one may read a file that an earlier one wrote.
         let empty = tempfile::tempdir().expect("a directory");
         let is_excepted =
             |words: &Vec<String>| EXCEPTED.iter().any(|(flag, _)| words.iter().any(|word| word == flag));
@@ -108,18 +108,18 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
                 continue;
             }
             let arguments: Vec<&str> = words.iter().map(String::as_str).collect();
-            // 1 is what a broken story, or a flaw that is found, ends with.
+            // Exit code 1 means that a story failed or that a bug was found.
             said(empty.path(), &arguments, &[0, 1]);
             ran.push(words);
         }
     }
-    assert!(ran.len() > 50, "the examples are where they are looked for: {ran:?}");
+    assert!(ran.len() > 50, "too few examples were found: {ran:?}");
 }
 
 #[test]
 fn a_story_is_the_same_with_and_without_the_repository() {
     let repository =
-        Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace");
+        Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
     let empty = tempfile::tempdir().expect("a directory");
     let file = "scenarios/truncation/high-watermark.json";
     let told = said(repository, &["run", file], &[0]);
@@ -140,19 +140,20 @@ fn a_story_is_the_same_with_and_without_the_repository() {
 }
 
 #[test]
-fn a_file_on_disk_goes_before_a_story_of_its_name() {
+fn a_file_on_disk_takes_precedence_over_a_built_in_story() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path();
     said(path, &["new", "truncation/high-watermark"], &[0]);
     let told = said(path, &["run", "truncation/high-watermark"], &[0]);
-    assert!(told.contains("An acknowledged record outlives its leader"), "{told}");
-    // The schema that lies beside scenarios is none.
+    assert!(told.contains("An acknowledged record survives the failure of its leader"), "{told}");
+    // The schema file in the same directory is not run as a scenario.
     assert_eq!(said(path, &["run", "."], &[0]).lines().nth(1), told.lines().nth(1));
-    let text = std::fs::read_to_string(path.join("truncation/high-watermark.json")).expect("it is written");
+    let text =
+        std::fs::read_to_string(path.join("truncation/high-watermark.json")).expect("the file is written");
     assert!(text.contains("\"$schema\": \"../scenario.schema.json\""), "{text}");
-    let schema = std::fs::read_to_string(path.join("scenario.schema.json")).expect("it is written");
+    let schema = std::fs::read_to_string(path.join("scenario.schema.json")).expect("the file is written");
     assert_eq!(schema, said(path, &["schema"], &[0]));
-    // Others are still there, and a name that is nearly one of them is understood.
+    // Other built-in stories still run, and a misspelt name gets a suggestion.
     said(path, &["run", "truncation/divergence"], &[0]);
     let output = trial(path, &["run", "truncation/divergance.json"]);
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -165,14 +166,14 @@ fn the_course_answers_questions() {
     let course = |question: &[&str], code| said(empty.path(), &[&["course"], question].concat(), &[code]);
     let all = course(&[], 0);
     assert!(
-        all.starts_with("To begin with:\n  failover/broker-killed ")
-            && all.contains("\ngroups: consumers that share")
+        all.starts_with("Start with these:\n  failover/broker-killed ")
+            && all.contains("\ngroups: consumer groups: partition assignment")
     );
     assert!(course(&["rolling restart"], 0).starts_with("failover/controlled-shutdown\n"));
     assert!(course(&["my", "consumers", "do", "nothing"], 0).starts_with("groups/idle-member\n"));
     let lines = course(&["groups", "--format", "json"], 0);
     for line in lines.lines() {
-        let story: serde_json::Value = serde_json::from_str(line).expect("an object a line");
+        let story: serde_json::Value = serde_json::from_str(line).expect("one JSON object per line");
         assert_eq!(story["chapter"], "groups", "{line}");
         assert!(story["file"].as_str().is_some_and(|file| file.starts_with("scenarios/groups/")), "{line}");
     }

@@ -1,11 +1,11 @@
-//! API versions against Kafka's own.
+//! Compares the API versions of each release with those of real Kafka.
 
 use crate::vectors;
 use crate::vectors::{VERSIONS, at};
 use kafka::era::{Era, RELEASES};
 use kafka::messages::ApiKey;
 
-/// Number, versions.
+/// Reads the test vectors: each API key with its versions per release.
 fn table() -> Vec<(i16, String)> {
     let text = vectors::read("api-keys/api-keys.tsv");
     text.lines()
@@ -22,12 +22,12 @@ fn table() -> Vec<(i16, String)> {
 fn every_api_has_the_versions_of_its_release() {
     let table = table();
     for api in ApiKey::ALL.iter().filter(|api| api.key() >= 0) {
-        let (_, cell) = table.iter().find(|(key, _)| *key == api.key()).expect("an API of Kafka's");
+        let (_, cell) = table.iter().find(|(key, _)| *key == api.key()).expect("a Kafka API");
         for version in VERSIONS {
             let era = Era::parse(version).expect("a release");
-            // `none`: 4.0 has kept the numbers of what went with ZooKeeper.
+            // `none` marks the ZooKeeper APIs, whose keys 4.0 still reserves.
             let offered = at(cell, version).filter(|versions| *versions != "none").map(|versions| {
-                // `0-9 (stable 0-8)`: a broker offers the stable ones.
+                // For `0-9 (stable 0-8)`, a broker offers only the stable versions.
                 let offered = versions.split_once("(stable ").map_or(versions, |(_, stable)| stable);
                 let (oldest, newest) = offered.trim_end_matches(')').split_once('-').expect("lowest-highest");
                 (oldest.parse().expect("a number"), newest.parse().expect("a number"))
@@ -52,7 +52,7 @@ fn releases_from_4_0_on_have_no_version_in_common_with_0_10_2() {
 }
 
 #[test]
-fn two_releases_meet_at_the_older_ones_version() {
+fn two_releases_use_their_newest_common_version() {
     for one in RELEASES.iter().map(|release| Era::of(*release)) {
         for other in RELEASES.iter().map(|release| Era::of(*release)) {
             for api in ApiKey::ALL {

@@ -1,4 +1,4 @@
-//! Assignments equal to Kafka's own, in every release, list by list.
+//! Checks that the assignors produce exactly the assignments of Kafka's assignors, in every release.
 
 use crate::vectors::VERSIONS;
 use flate2::read::GzDecoder;
@@ -16,10 +16,10 @@ fn cases(file: &str) -> Vec<Value> {
     let packed = std::fs::File::open(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
     let mut text = String::new();
     GzDecoder::new(packed).read_to_string(&mut text).expect("gzip");
-    text.lines().map(|line| serde_json::from_str(line).expect("one JSON value a line")).collect()
+    text.lines().map(|line| serde_json::from_str(line).expect("one JSON value per line")).collect()
 }
 
-/// The versions of a run, `2.1.1..2.8.2` or `2.1.1`.
+/// Returns the releases in a range such as `2.1.1..2.8.2` or `2.1.1`.
 fn versions(run: &str) -> Vec<&'static str> {
     let (first, last) = run.split_once("..").unwrap_or((run, run));
     let index = |version: &str| VERSIONS.iter().position(|known| *known == version).expect("a known version");
@@ -31,7 +31,7 @@ fn text(value: &Value) -> Option<Arc<str>> {
 }
 
 fn number(value: &Value) -> i32 {
-    i32::try_from(value.as_i64().expect("a number")).expect("a small one")
+    i32::try_from(value.as_i64().expect("a number")).expect("the number fits in an i32")
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -55,7 +55,7 @@ fn topics(case: &Value) -> PartitionRacks {
     case["topics"].as_object().expect("topics").iter().map(of).collect()
 }
 
-/// What the member of a case sends in an era.
+/// Builds the subscription that a member of a test case sends in a release.
 fn subscription(member: &Value, assignor: &Assignor, era: &Era) -> Subscription {
     let owned: Vec<TopicPartition> = list(&member["owned"]).iter().map(partition).collect();
     let generation = number(&member["generation"]);
@@ -91,22 +91,22 @@ fn assign(case: &Value, assignor: &Assignor, era: &Era) -> Value {
     }
 }
 
-/// All that makes one release deal otherwise than another.
+/// Returns everything that can make two releases assign differently.
 fn deals(era: &Era) -> impl PartialEq {
     let rules = &era.rules;
     let of_sticky = (rules.sticky_assignor, rules.subscription_generation);
     (of_sticky, rules.range_assignor, rules.member_order, Grouping::of(era))
 }
 
-/// Compares a file: how many assignments were equal.
+/// Compares all cases of a vector file, and returns the number of equal assignments.
 fn compare(file: &str, name: &str) -> usize {
-    let assignor = Assignor::parse(name).expect("one of Kafka's own");
+    let assignor = Assignor::parse(name).expect("a built-in assignor");
     let mut equal = 0;
     let mut differing: BTreeMap<String, (usize, String)> = BTreeMap::new();
     for case in cases(file) {
         for out in list(&case["out"]) {
             let runs = list(&out["versions"]).iter().filter_map(Value::as_str);
-            // Releases that deal alike are asked once.
+            // Of releases that assign identically, only one is checked.
             let mut eras: Vec<Era> = Vec::new();
             for version in runs.flat_map(versions) {
                 let era = Era::parse(version).expect("a release");
@@ -138,22 +138,22 @@ fn compare(file: &str, name: &str) -> usize {
 }
 
 #[test]
-fn range_deals_as_kafka_does() {
+fn range_assigns_as_kafka_does() {
     assert!(compare("range", "range") + compare("range-rack", "range") > 1000);
 }
 
 #[test]
-fn round_robin_deals_as_kafka_does() {
+fn round_robin_assigns_as_kafka_does() {
     assert!(compare("roundrobin", "roundrobin") + compare("roundrobin-rack", "roundrobin") > 1000);
 }
 
 #[test]
-fn sticky_deals_as_kafka_does() {
+fn sticky_assigns_as_kafka_does() {
     assert!(compare("sticky", "sticky") + compare("sticky-rack", "sticky") > 5000);
 }
 
 #[test]
-fn cooperative_sticky_deals_as_kafka_does() {
+fn cooperative_sticky_assigns_as_kafka_does() {
     let name = "cooperative-sticky";
     assert!(compare(name, name) + compare("cooperative-sticky-rack", name) > 5000);
 }

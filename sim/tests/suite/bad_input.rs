@@ -1,12 +1,12 @@
-//! What bad input gets: exactly one error, with its place where there is one, and exit code 2 (1 where a condition
-//! was not met in a run). All messages stand in one snapshot, to be read.
+//! Bad input gets exactly one error, with its location if it has one, and exit code 2 (1 if a condition was not met
+//! during a run). The messages are collected in snapshots for review.
 
 use insta::{assert_snapshot, with_settings};
 use std::fmt::Write;
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// A scenario that is good, in which each case puts one thing wrong.
+/// A valid scenario. Each case makes one mistake in it.
 const GOOD: &str = r#"{
   "title": "t",
   "cluster": {
@@ -29,7 +29,7 @@ const GOOD: &str = r#"{
 }
 "#;
 
-/// (what is wrong, what stands in the good one, what stands there instead).
+/// Each case has a description of the mistake, a text in `GOOD`, and its replacement.
 const CASES: &[(&str, &str, &str)] = &[
     ("a misspelt verb", "\"kill\"", "\"kil\""),
     ("a misspelt condition", "\"acked\"", "\"aked\""),
@@ -47,12 +47,12 @@ const CASES: &[(&str, &str, &str)] = &[
     ("a value that a setting cannot have", "\"min.insync.replicas\": 1", "\"min.insync.replicas\": \"two\""),
     ("a setting given an object", "\"min.insync.replicas\": 1", "\"min.insync.replicas\": {}"),
     (
-        "a topic's settings as those of a cluster",
+        "a topic's settings nested under `settings`",
         "\"min.insync.replicas\": 1",
         "\"settings\": { \"min.insync.replicas\": 1 }",
     ),
     ("a value of the wrong type", "\"log\": [\"m1@0\"]", "\"log\": 5"),
-    ("a number that is no whole one", "\"brokers\": 3", "\"brokers\": 2.5"),
+    ("a fractional number", "\"brokers\": 3", "\"brokers\": 2.5"),
     (
         "a list where an object belongs",
         "{ \"acked\": \"m1\", \"within\": \"10s\" }",
@@ -61,10 +61,10 @@ const CASES: &[(&str, &str, &str)] = &[
     ("an object where a word belongs", "\"zookeeper\"", "{ \"zookeeper\": null }"),
     ("no brokers", "\"brokers\": 3", "\"brokers\": 0"),
     ("a broker that does not exist", "\"at\": \"broker-1\"", "\"at\": \"broker-17\""),
-    ("a role of nothing", "leader of orders-0", "leadr of orders-0"),
-    ("a node that is none", "leader of orders-0", "the leader"),
+    ("a role of nothing", "a misspelt role", "leadr of orders-0"),
+    ("an invalid node name", "leader of orders-0", "the leader"),
     (
-        "a verb for brokers, a client named",
+        "a client given to a verb for brokers",
         "{ \"kill\": \"leader of orders-0\" }",
         "{ \"shutdown\": \"producer-1\" }",
     ),
@@ -74,20 +74,20 @@ const CASES: &[(&str, &str, &str)] = &[
     ("a topic where a partition belongs", "\"of\": \"orders-0\"", "\"of\": \"orders\""),
     ("an assignment to an unknown broker", "[[0, 2, 1]]", "[[0, 2, 3]]"),
     ("an assignment with a broker twice", "[[0, 2, 1]]", "[[0, 2, 2]]"),
-    ("an assignment of nothing", "[[0, 2, 1]]", "[]"),
+    ("an empty assignment", "[[0, 2, 1]]", "[]"),
     ("a partition without replicas", "[[0, 2, 1]]", "[[]]"),
-    ("a ragged assignment", "[[0, 2, 1]]", "[[0, 2, 1], [1]]"),
+    ("an assignment with differing replica counts", "[[0, 2, 1]]", "[[0, 2, 1], [1]]"),
     ("more replicas than brokers", "\"assignment\": [[0, 2, 1]]", "\"replication-factor\": 4"),
-    ("an assignment said twice", "\"assignment\"", "\"partitions\": 1, \"assignment\""),
+    ("both a partition count and an assignment", "\"assignment\"", "\"partitions\": 1, \"assignment\""),
     ("two topics of one name", "\"topics\": {", "\"topics\": { \"orders\": {},"),
     ("a key twice", "\"title\": \"t\",", "\"title\": \"t\", \"title\": \"t\","),
     ("a topic with a bad name", "\"orders\": {", "\"or/ders\": {"),
-    ("a span without a unit", "\"1s\"", "\"1\""),
-    ("a span that is none", "\"1s\"", "\"soon\""),
-    ("a span that is too long", "\"1s\"", "\"1000h\""),
+    ("a duration without a unit", "\"1s\"", "\"1\""),
+    ("an invalid duration", "\"1s\"", "\"soon\""),
+    ("a duration that is too long", "\"1s\"", "\"1000h\""),
     ("an unknown API", "\"Fetch\"", "\"Fetsh\""),
-    ("a release of nothing", "\"release\": \"late\"", "\"release\": \"lat\""),
-    ("a value that nobody produces", "\"acked\": \"m1\"", "\"acked\": \"m2\""),
+    ("a release of an unknown hold", "\"release\": \"late\"", "\"release\": \"lat\""),
+    ("a value that is never produced", "\"acked\": \"m1\"", "\"acked\": \"m2\""),
     (
         "a value produced twice",
         "{ \"run_for\": \"1s\" }",
@@ -95,8 +95,8 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     ("a producer with two acks", "\"acks\": \"all\" } }", "\"by\": \"producer-1\", \"acks\": 1 } }"),
     ("an undeclared producer", "\"acks\": \"all\" } }", "\"by\": \"producer-2\" } }"),
-    ("a client that is neither", "\"producer-1\": {", "\"prod-1\": {"),
-    ("a producer that reads", "\"producer-1\": {", "\"producer-1\": { \"assign\": \"orders-0\","),
+    ("a client that is neither producer nor consumer", "\"producer-1\": {", "\"prod-1\": {"),
+    ("a producer with an assignment", "\"producer-1\": {", "\"producer-1\": { \"assign\": \"orders-0\","),
     ("an unknown fact", "BecameLeader", "BecameLeeder"),
     ("an unknown era", "\"2.8\":", "\"2.88\":"),
     (
@@ -105,10 +105,10 @@ const CASES: &[(&str, &str, &str)] = &[
         "\"brokers\": 3, \"eras\": { \"broker-1\": \"0.10.2\" },",
     ),
     ("an era twice", "\"0.10.2\":", "\"2.8.2\":"),
-    ("no reason why it cannot happen", "\"sees\"", "\"not_since\": { \"4.0\": \"\" }, \"sees\""),
+    ("an empty reason in `not_since`", "\"sees\"", "\"not_since\": { \"4.0\": \"\" }, \"sees\""),
     ("an unknown property", "\"2.8\": \"holds\"", "\"2.8\": { \"violates\": [\"leader-completness\"] }"),
     ("an unknown verdict", "\"2.8\": \"holds\"", "\"2.8\": \"hold\""),
-    ("a verdict of nothing", "\"2.8\": \"holds\"", "\"2.8\": {}"),
+    ("an empty verdict", "\"2.8\": \"holds\"", "\"2.8\": {}"),
     ("no verdicts", "\"2.8\": \"holds\", \"0.10.2\": \"holds\"", ""),
     ("an unknown rule", "\"sees\"", "\"rules\": { \"truncatoin\": \"on-fetch\" }, \"sees\""),
     ("an unknown value of a rule", "\"sees\"", "\"rules\": { \"truncation\": \"on-fech\" }, \"sees\""),
@@ -121,15 +121,15 @@ const CASES: &[(&str, &str, &str)] = &[
         "{ \"ask\": \"Is m1 safe?\" }, { \"ask\": \"Is it?\" }",
     ),
     ("an empty sentence", "\"run_for\": \"1s\"", "\"say\": \" \""),
-    ("a sentence for no era", "\"run_for\": \"1s\"", "\"say\": {}"),
+    ("a sentence with an empty map of eras", "\"run_for\": \"1s\"", "\"say\": {}"),
     ("a sentence for an unknown era", "\"run_for\": \"1s\"", "\"say\": { \"2.88\": \"x\" }"),
-    ("a sentence that is none", "\"run_for\": \"1s\"", "\"say\": 5"),
+    ("a number as a sentence", "\"run_for\": \"1s\"", "\"say\": 5"),
     (
         "a question in a trigger",
         "\"run_for\": \"1s\"",
         "\"when\": { \"acked\": \"m1\", \"do\": [{ \"ask\": \"Is it?\" }, { \"answer\": \"Yes.\" }] }",
     ),
-    ("a cell of a log that is none", "m1@0", "m1@zero"),
+    ("an invalid log entry", "m1@0", "m1@zero"),
     ("a number of the wrong kind", "\"acks\": \"all\" } }", "\"acks\": 2 } }"),
     ("a bad node in a list", "\"leader of orders-0\" }", "[\"broker-0\", \"broker 1\"] }"),
     (
@@ -139,33 +139,37 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     ("KRaft", "\"zookeeper\"", "\"kraft\""),
     (
-        "an argument beside its verb",
+        "an argument outside its verb",
         "\"run_for\": \"1s\"",
         "\"power_off\": \"broker-0\", \"survives\": \"nothing\"",
     ),
     (
-        "a span beside its condition",
+        "a time limit outside its condition",
         "\"run_for\": \"1s\"",
         "\"run_until\": { \"acked\": \"m1\" }, \"within\": \"5s\"",
     ),
-    ("a step that is a text", "{ \"run_for\": \"1s\" }", "\"run_for\""),
+    ("a string as a step", "{ \"run_for\": \"1s\" }", "\"run_for\""),
     ("an era before the first", "\"0.10.2\":", "\"0.10.1\":"),
-    ("an era that its line does not have", "\"2.8\":", "\"2.8.3\":"),
-    ("a loss of batches that nobody sends", "\"2.8\": \"holds\"", "\"2.8\": { \"loses\": [\"19 batches\"] }"),
-    ("a record called like batches", "\"value\": \"m1\"", "\"value\": \"2 batches\""),
+    ("an unknown patch release", "\"2.8\":", "\"2.8.3\":"),
+    (
+        "a loss of batches that are never sent",
+        "\"2.8\": \"holds\"",
+        "\"2.8\": { \"loses\": [\"19 batches\"] }",
+    ),
+    ("a record value that looks like a batch count", "\"value\": \"m1\"", "\"value\": \"2 batches\""),
     ("a recording", "\"title\": \"t\",", "\"kafka\": \"2.8.2\","),
-    ("a comma too many", "\"title\": \"t\",", "\"title\": \"t\",,"),
-    ("a comma too few", "\"title\": \"t\",", "\"title\": \"t\""),
-    ("a comment of a shell", "\"sees\"", "# What must happen:\n  \"sees\""),
+    ("an extra comma", "\"title\": \"t\",", "\"title\": \"t\",,"),
+    ("a missing comma", "\"title\": \"t\",", "\"title\": \"t\""),
+    ("a shell comment", "\"sees\"", "# What must happen:\n  \"sees\""),
     ("a key without quotes", "\"sees\"", "sees"),
-    ("a word of Python", "\"brokers\": 3", "\"brokers\": None"),
-    ("a quote in a text", "\"title\": \"t\"", "\"title\": \"the \"new\" leader\""),
-    ("a text without an end", "\"title\": \"t\"", "\"title\": \"t"),
+    ("a Python keyword", "\"brokers\": 3", "\"brokers\": None"),
+    ("an unescaped quote in a string", "\"title\": \"t\"", "\"title\": \"the \"new\" leader\""),
+    ("an unterminated string", "\"title\": \"t\"", "\"title\": \"t"),
     ("a client with a large number", "\"consumer-1\"", "\"consumer-10000\""),
-    ("a setting as Java has it", "min.insync.replicas", "minInsyncReplicas"),
+    ("a setting in camel case", "min.insync.replicas", "minInsyncReplicas"),
     ("a setting with a dot for a dash", "\"min.insync.replicas\": 1", "\"replication.factor\": 3"),
     (
-        "a setting as a container has it",
+        "a setting written as an environment variable",
         "\"brokers\": 3,",
         "\"brokers\": 3, \"settings\": { \"KAFKA_MIN_INSYNC_REPLICAS\": 2 },",
     ),
@@ -174,31 +178,27 @@ const CASES: &[(&str, &str, &str)] = &[
         "\"value\": \"m1\", \"acks\"",
         "\"value\": \"m1\" } }, { \"produce\": { \"to\": \"orders-0\", \"count\": \"five\", \"acks\"",
     ),
-    (
-        "an interval of nothing",
-        "\"assign\": \"orders-0\" }",
-        "\"group.id\": \"g\", \"heartbeat.interval.ms\": 0 }",
-    ),
-    ("a word that others have for it", "\"run_for\": \"1s\"", "\"sleep\": \"1s\""),
-    ("something behind the end", "\"holds\" }\n}", "\"holds\" }\n} }"),
+    ("an interval of 0", "\"assign\": \"orders-0\" }", "\"group.id\": \"g\", \"heartbeat.interval.ms\": 0 }"),
+    ("a synonym of a verb", "\"run_for\": \"1s\"", "\"sleep\": \"1s\""),
+    ("text after the end of the scenario", "\"holds\" }\n}", "\"holds\" }\n} }"),
 ];
 
-/// Cases of whole files: (what is wrong, bytes).
+/// Cases that replace the whole file: a description of the mistake, and the file's bytes.
 fn files() -> Vec<(&'static str, Vec<u8>)> {
     let mut not_utf8 = GOOD.as_bytes().to_vec();
-    let title = GOOD.find("\"t\"").expect("it has a title");
+    let title = GOOD.find("\"t\"").expect("the scenario has a title");
     not_utf8[title + 1] = 0xfe;
     vec![
         ("an empty file", Vec::new()),
         ("a file of white space", b" \n\n".to_vec()),
         ("a truncated file", GOOD.as_bytes()[..400].to_vec()),
-        ("a truncated text", GOOD.as_bytes()[..10].to_vec()),
+        ("a truncated string", GOOD.as_bytes()[..10].to_vec()),
         ("bytes that are not UTF-8", not_utf8),
         ("UTF-16 that is cut short", [b"\xff\xfe", &GOOD.as_bytes()[..1]].concat()),
         ("a comment without an end", format!("/* My cluster\n{GOOD}").into_bytes()),
-        ("a fence of Markdown", format!("```json\n{GOOD}```\n").into_bytes()),
+        ("a Markdown code fence", format!("```json\n{GOOD}```\n").into_bytes()),
         ("single quotes", GOOD.replace('"', "'").into_bytes()),
-        ("the quotes of a word processor", GOOD.replacen("\"t\"", "“t”", 1).into_bytes()),
+        ("typographic quotes", GOOD.replacen("\"t\"", "“t”", 1).into_bytes()),
         (
             "several mistakes",
             GOOD.replace("\"kill\"", "\"stop\"")
@@ -207,11 +207,11 @@ fn files() -> Vec<(&'static str, Vec<u8>)> {
         ),
         ("nested deeply", vec![b'['; 100_000]),
         (
-            "nested deeply where it counts",
+            "nested deeply inside a step",
             format!("{{\"steps\": {}", "{\"expect\":{\"not\":".repeat(50_000)).into_bytes(),
         ),
         ("no object", b"[1, 2]".to_vec()),
-        ("a text", b"\"scenario\"".to_vec()),
+        ("a string instead of an object", b"\"scenario\"".to_vec()),
         ("one long line", format!("{{ \"title\": \"{}\", \"stepps\": [] }}", "x".repeat(3000)).into_bytes()),
     ]
 }
@@ -222,14 +222,14 @@ fn trial(directory: &Path, arguments: &[&str]) -> Output {
     output.expect("the command starts")
 }
 
-/// One error and nothing else, and this exit code.
+/// Asserts exactly one error, this exit code, and an empty standard output. Returns the standard error.
 fn expect_error(what: &str, output: &Output, code: i32) -> String {
     let said = one_error(what, output, code);
     assert!(output.stdout.is_empty(), "{what}: {}", String::from_utf8_lossy(&output.stdout));
     said
 }
 
-/// One error, and this exit code.
+/// Asserts exactly one error and this exit code. Returns the standard error.
 fn one_error(what: &str, output: &Output, code: i32) -> String {
     let said = String::from_utf8(output.stderr.clone()).expect("errors are text");
     assert_eq!(output.status.code(), Some(code), "{what}: {said}");
@@ -239,7 +239,7 @@ fn one_error(what: &str, output: &Output, code: i32) -> String {
 }
 
 #[test]
-fn every_bad_file_gets_one_error_with_its_place() {
+fn every_bad_file_gets_one_error_with_its_location() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut told = String::new();
     let file = directory.path().join("x.json");
@@ -247,16 +247,16 @@ fn every_bad_file_gets_one_error_with_its_place() {
     let good = trial(directory.path(), &["run", "x.json", "--era", "2.8"]);
     assert_ne!(good.status.code(), Some(2), "{}", String::from_utf8_lossy(&good.stderr));
     for (what, old, new) in CASES {
-        assert!(GOOD.contains(old), "{what}: the good one has no {old}");
+        assert!(GOOD.contains(old), "{what}: the valid scenario does not contain {old}");
         std::fs::write(&file, GOOD.replacen(old, new, 1)).expect("the file is written");
         let said = expect_error(what, &trial(directory.path(), &["run", "x.json"]), 2);
-        assert!(said.contains("x.json:"), "{what}: no place: {said}");
-        writeln!(told, "# {what}\n{said}").expect("a string takes all");
+        assert!(said.contains("x.json:"), "{what}: no location: {said}");
+        writeln!(told, "# {what}\n{said}").expect("writing to a string cannot fail");
     }
     for (what, bytes) in files() {
         std::fs::write(&file, bytes).expect("the file is written");
         let said = expect_error(what, &trial(directory.path(), &["run", "x.json"]), 2);
-        writeln!(told, "# {what}\n{said}").expect("a string takes all");
+        writeln!(told, "# {what}\n{said}").expect("writing to a string cannot fail");
     }
     with_settings!({ omit_expression => true, prepend_module_to_snapshot => false }, {
         assert_snapshot!("bad_files", told);
@@ -280,19 +280,19 @@ fn every_bad_call_gets_one_error() {
     )
     .expect("the file is written");
     let huge = std::fs::File::create(path.join("huge.json")).expect("the file is made");
-    huge.set_len(100_000_000).expect("it grows");
+    huge.set_len(100_000_000).expect("the file can be extended");
     let calls: &[(&str, &[&str])] = &[
         ("no such file", &["run", "nothere.json"]),
         ("a directory instead of a file", &["run", "directory.json"]),
         ("a file of 100 MB", &["run", "huge.json"]),
-        ("an era that Kafka never made", &["run", "x.json", "--era", "7.7"]),
-        ("a znode where there is none", &["run", "failover/missed-controller-deletion", "--era", "4.1"]),
+        ("an era that is not a Kafka release", &["run", "x.json", "--era", "7.7"]),
+        ("a znode in a KRaft release", &["run", "failover/missed-controller-deletion", "--era", "4.1"]),
         ("an unknown rule", &["run", "x.json", "--rule", "trunkation=on-fetch"]),
         ("an unknown value of a rule", &["run", "x.json", "--rule", "truncation=whatever"]),
         ("a rule without a value", &["run", "x.json", "--rule", "truncation"]),
-        ("seeds that are none", &["run", "x.json", "--seeds", "5..5"]),
+        ("an empty range of seeds", &["run", "x.json", "--seeds", "5..5"]),
         ("a setting that Kafka does not have", &["run", "x.json", "--set", "min.insync.replica=1"]),
-        ("a setting of nobody", &["run", "x.json", "--set", "order.min.insync.replicas=1"]),
+        ("a setting of an unknown topic or node", &["run", "x.json", "--set", "order.min.insync.replicas=1"]),
         ("a producer's setting of a topic", &["run", "x.json", "--set", "orders.acks=1"]),
         ("a value that a given setting cannot have", &["run", "x.json", "--set", "min.insync.replicas=two"]),
         (
@@ -312,14 +312,14 @@ fn every_bad_call_gets_one_error() {
             &["sweep", "x.json", "--set", "min.insync.replicas=1,two"],
         ),
         (
-            "a sweep of a setting that nobody here has",
+            "a sweep of a setting that no client of the scenario has",
             &["sweep", "unread.json", "--set", "fetch.max.wait.ms=100,500"],
         ),
         ("a setting swept twice", &["sweep", "x.json", "--set", "acks=1", "--set", "acks=all"]),
-        ("a seed below nothing", &["run", "x.json", "--seed", "-1"]),
-        ("eras of nothing", &["eras"]),
-        ("a ladder of no rule", &["eras", "--list", "broker-epok"]),
-        ("a text that is no scenario", &["run", "README.md"]),
+        ("a negative seed", &["run", "x.json", "--seed", "-1"]),
+        ("`eras` without arguments", &["eras"]),
+        ("a release list for an unknown rule", &["eras", "--list", "broker-epok"]),
+        ("a file that is not a scenario", &["run", "README.md"]),
         ("a scenario without steps", &["run", "empty.json"]),
         ("an unknown command", &["rum", "x.json"]),
         ("no file", &["run"]),
@@ -327,34 +327,34 @@ fn every_bad_call_gets_one_error() {
         ("a new file below a file", &["new", "x.json/y"]),
         ("a new file about an unknown incident", &["new", "y", "--incident", "broker-kiled"]),
         ("a new file with one broker", &["new", "y", "--brokers", "1"]),
-        ("a story that is nearly there", &["run", "truncation/high-watermrk"]),
+        ("a misspelt story name", &["run", "truncation/high-watermrk"]),
         ("a question about something else", &["course", "kubernetes"]),
-        ("help on a command that there is not", &["help", "rum"]),
-        ("help on a verb that there is not", &["help", "verbs", "explode"]),
-        ("a search in an era that Kafka never made", &["explore", "--era", "2.8.7"]),
+        ("help on an unknown command", &["help", "rum"]),
+        ("help on an unknown verb", &["help", "verbs", "explode"]),
+        ("a search in an era that is not a Kafka release", &["explore", "--era", "2.8.7"]),
         ("a search by an unknown profile", &["explore", "--profile", "election"]),
         ("a search for an unknown property", &["explore", "--property", "acked-durabel"]),
         ("a search with an unknown rule", &["explore", "--rule", "trunkation=on-fetch"]),
         ("a search of no trials", &["explore", "--trials", "0"]),
-        ("a search for no time", &["explore", "--for", "10"]),
+        ("a search duration without a unit", &["explore", "--for", "10"]),
         ("a search beyond the last seed", &["explore", "--trials", "10", "--seed", "18446744073709551610"]),
-        ("what is found has nowhere to go", &["explore", "--trials", "5", "--found", "x.json"]),
+        ("`--found` names a file", &["explore", "--trials", "5", "--found", "x.json"]),
         ("nothing to replay", &["replay"]),
         ("a found file that is not there", &["replay", "found/nothere.json"]),
         ("a found file that is cut short", &["replay", "short.json"]),
         ("a line without a seed", &["replay", "era=2.8.0", "profile=elections"]),
         ("a line of an unknown era", &["replay", "era=2.8.9", "profile=elections", "seed=1"]),
         ("a line of an unknown profile", &["replay", "era=2.8.0", "profile=elektions", "seed=1"]),
-        ("a line with a seed that is none", &["replay", "era=2.8.0", "profile=elections", "seed=x"]),
+        ("a line with an invalid seed", &["replay", "era=2.8.0", "profile=elections", "seed=x"]),
         ("a line with an unknown word", &["replay", "era=2.8.0", "profil=elections", "seed=1"]),
         (
             "a line of another plan",
             &["replay", "era=2.8.0", "profile=elections", "seed=1", "version=0.0.1", "plan=0123456789abcdef"],
         ),
-        ("an event that never comes", &["replay", "x.json", "--until", "999999999"]),
-        ("an event that is none", &["replay", "x.json", "--until", "foo"]),
+        ("an event after the end of the run", &["replay", "x.json", "--until", "999999999"]),
+        ("an invalid event number", &["replay", "x.json", "--until", "foo"]),
         ("two files to replay", &["replay", "x.json", "short.json"]),
-        ("a file below a directory with a sign in its name", &["replay", "run=3/x.json"]),
+        ("a file in a directory with `=` in its name", &["replay", "run=3/x.json"]),
         ("a file without a name", &["replay", ""]),
         (
             "a line with an unknown property",
@@ -362,15 +362,15 @@ fn every_bad_call_gets_one_error() {
         ),
         ("an era without a name", &["run", "x.json", "--era", ""]),
         (
-            "a rule decided twice in a search",
+            "a rule given twice in a search",
             &["explore", "--rule", "truncation=to-epoch-end", "--rule", "truncation=to-high-watermark"],
         ),
         (
-            "a rule decided twice in a run",
+            "a rule given twice in a run",
             &["run", "x.json", "--rule", "truncation=to-epoch-end", "--rule", "truncation=to-epoch-end"],
         ),
         (
-            "a rule decided twice in a line",
+            "a rule given twice in a line",
             &[
                 "replay",
                 "era=2.8.0",
@@ -380,51 +380,51 @@ fn every_bad_call_gets_one_error() {
                 "rule=truncation=to-epoch-end",
             ],
         ),
-        ("a search from no seed", &["explore", "--seed", "abc"]),
-        ("a search from a seed below nothing", &["explore", "--seed", "-1"]),
-        ("a search beyond all seeds", &["explore", "--seed", "99999999999999999999"]),
-        ("a search for less than no time", &["explore", "--for", "-1s"]),
-        ("a search of fewer than no trials", &["explore", "--trials", "-5"]),
-        ("what is found has no directory to go to", &["explore", "--trials", "5", "--found", "x.json/found"]),
-        ("a search that writes nothing, and where to", &["explore", "--twice", "--found", "found"]),
+        ("a search from an invalid seed", &["explore", "--seed", "abc"]),
+        ("a search from a negative seed", &["explore", "--seed", "-1"]),
+        ("a search from a seed that is too large", &["explore", "--seed", "99999999999999999999"]),
+        ("a search with a negative duration", &["explore", "--for", "-1s"]),
+        ("a search with a negative trial count", &["explore", "--trials", "-5"]),
+        ("`--found` names a path below a file", &["explore", "--trials", "5", "--found", "x.json/found"]),
+        ("`--found` together with `--twice`", &["explore", "--twice", "--found", "found"]),
         (
-            "a search beyond the last seed, and where to",
+            "a search beyond the last seed, with `--found`",
             &["explore", "--trials", "2", "--seed", "18446744073709551615", "--found", "found"],
         ),
-        ("a seed to explain that is none", &["why", "x.json", "--seed", "x"]),
-        ("moments that are none", &["why", "x.json", "--moments", "x"]),
-        ("futures below nothing", &["why", "x.json", "--futures", "-1"]),
-        ("what allows a loss, misspelt", &["shrink", "x.json", "--property", "unclean-elections"]),
+        ("an invalid seed to explain", &["why", "x.json", "--seed", "x"]),
+        ("an invalid number of moments", &["why", "x.json", "--moments", "x"]),
+        ("a negative number of futures", &["why", "x.json", "--futures", "-1"]),
+        ("a misspelt loss declaration", &["shrink", "x.json", "--property", "unclean-elections"]),
         ("a loss that no property names", &["shrink", "x.json", "--property", "undeclared-loss"]),
         ("a run that never ends", &["why", "x.json", "--property", "never-ends"]),
-        ("a museum without a book", &["museum", "--file", "nothere.json"]),
-        ("a book that is a directory", &["museum", "--file", "directory.json"]),
-        ("a book that is cut short", &["museum", "--file", "short.json"]),
-        ("a release of the table", &["museum", "--era", "2.8.0"]),
+        ("a missing results file", &["museum", "--file", "nothere.json"]),
+        ("a results file that is a directory", &["museum", "--file", "directory.json"]),
+        ("a truncated results file", &["museum", "--file", "short.json"]),
+        ("`museum --era` without `--trials`", &["museum", "--era", "2.8.0"]),
         (
-            "mutations of one release",
+            "`--planted` together with `--era`",
             &["museum", "--planted", "--trials", "5", "--era", "2.8.0", "--file", "m.json"],
         ),
         (
-            "a release that its wing does not explore",
+            "a release that the category does not explore",
             &["museum", "--wing", "quorum", "--trials", "5", "--era", "2.8.0", "--file", "m.json"],
         ),
-        ("nothing to be counted anew", &["museum", "--anew", "--file", "m.json"]),
-        ("a filter that is none", &["--log", "a=b=c", "run", "x.json"]),
+        ("`--anew` without `--trials`", &["museum", "--anew", "--file", "m.json"]),
+        ("an invalid log filter", &["--log", "a=b=c", "run", "x.json"]),
     ];
     let mut told = String::new();
     for (what, arguments) in calls {
         let said = expect_error(what, &trial(path, arguments), 2);
-        writeln!(told, "# {what}\n{said}").expect("a string takes all");
+        writeln!(told, "# {what}\n{said}").expect("writing to a string cannot fail");
     }
-    assert!(!path.join("found").exists(), "what is refused leaves nothing behind");
+    assert!(!path.join("found").exists(), "a rejected command must not create `found`");
     with_settings!({ omit_expression => true, prepend_module_to_snapshot => false }, {
         assert_snapshot!("bad_calls", told);
     });
 }
 
 #[test]
-fn what_only_a_run_can_know_has_its_own_exit_codes() {
+fn errors_during_a_run_have_their_own_exit_codes() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path();
     let with = |steps: &str| {
@@ -436,22 +436,22 @@ fn what_only_a_run_can_know_has_its_own_exit_codes() {
         .expect("the file is written");
         trial(path, &["run", "x.json", "--era", "2.8"])
     };
-    // A role that nobody holds at that moment: the file asks for what cannot be.
+    // No node has the role at that time, so the step is impossible.
     let produce = r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#;
     let output = with(&format!(
         r#"{produce}, {{ "kill": "broker-1" }}, {{ "kill": "broker-2" }}, {{ "run_for": "40s" }},
            {{ "kill": "follower of orders-0" }}, {{ "run_for": "1s" }}"#
     ));
-    let said = one_error("a role nobody holds", &output, 2);
+    let said = one_error("a role that no node has", &output, 2);
     assert!(said.contains("no follower of orders-0 runs at this moment"), "{said}");
     assert!(said.contains("x.json:10:"), "{said}");
     assert!(said.contains("at 45000 ms in era 2.8.2, seed 0"), "{said}");
-    // The story so far is told first, and no more than that.
+    // The story is printed up to the failed step, without an audit or a verdict.
     let story = String::from_utf8_lossy(&output.stdout);
     assert!(story.contains("── kill broker-2\n") && story.trim_end().contains("EXPIRES"), "{story}");
     assert!(!story.contains("audit") && !story.contains("verdict"), "{story}");
     let said = one_error(
-        "a node that is down killed",
+        "killing a node that is down",
         &with(&format!(
             r#"{produce}, {{ "kill": "broker-1" }}, {{ "kill": "broker-1" }}, {{ "run_for": "1s" }}"#
         )),
@@ -464,17 +464,17 @@ fn what_only_a_run_can_know_has_its_own_exit_codes() {
     ));
     let said = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    let unmet = "not within 2s of virtual time: orders-0 at broker-1: log end offset 7";
+    let unmet = "condition not met within 2s of virtual time: orders-0 at broker-1: log end offset 7";
     assert_eq!(said.matches(unmet).count(), 1, "{said}");
     assert!(said.contains("verdict: not reached: x.json:9:"), "{said}");
     assert!(said.contains("2.8.2  not reached  NOT AS WRITTEN"), "{said}");
     assert!(
-        said.contains("it is so: orders-0 at broker-1: follows broker-0, leader epoch 0, log end offset 1"),
+        said.contains("actual: orders-0 at broker-1: follows broker-0, leader epoch 0, log end offset 1"),
         "{said}"
     );
 }
 
-/// A leader with acks=1 that dies with what nobody has fetched: a workload of nameless batches, some of them lost.
+/// A workload of unnamed batches with acks=1. The leader is killed before any follower fetches them, so they are lost.
 const WORKLOAD: &str = r#"{
   "title": "t",
   "cluster": {
@@ -495,13 +495,13 @@ const WORKLOAD: &str = r#"{
 "#;
 
 #[test]
-fn a_workload_that_is_lost_is_counted_and_can_be_written() {
+fn lost_batches_are_counted_and_can_be_declared_in_the_verdict() {
     let directory = tempfile::tempdir().expect("a directory");
     let with = |lost: &str| {
         std::fs::write(directory.path().join("x.json"), WORKLOAD.replace("LOST", lost))
-            .expect("it is written");
+            .expect("the file is written");
         let output = trial(directory.path(), &["run", "x.json"]);
-        (output.status.code(), String::from_utf8(output.stdout).expect("a text"))
+        (output.status.code(), String::from_utf8(output.stdout).expect("the value is text"))
     };
     for right in [r#"["5 batches"]"#, r#"["batches"]"#] {
         let (code, said) = with(&format!(r#"{{ "loses": {right}, "by": "acks=1" }}"#));
@@ -515,17 +515,18 @@ fn a_workload_that_is_lost_is_counted_and_can_be_written() {
     assert_eq!(said.matches("without a name").count(), 1, "{said}");
     let (code, said) = with(r#""holds""#);
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("came out  loses 5 batches by acks=1\n"), "{said}");
+    assert!(said.contains("actual    loses 5 batches by acks=1\n"), "{said}");
 }
 
 #[test]
-fn a_setting_is_tried_without_touching_the_file() {
+fn set_overrides_a_setting_without_editing_the_file() {
     let directory = tempfile::tempdir().expect("a directory");
     let lost = r#"{ "loses": ["batches"], "by": "acks=1" }"#;
-    std::fs::write(directory.path().join("x.json"), WORKLOAD.replace("LOST", lost)).expect("it is written");
+    std::fs::write(directory.path().join("x.json"), WORKLOAD.replace("LOST", lost))
+        .expect("the file is written");
     let with = |arguments: &[&str]| {
         let output = trial(directory.path(), &[&["run", "x.json"], arguments].concat());
-        (output.status.code(), String::from_utf8(output.stdout).expect("a text"))
+        (output.status.code(), String::from_utf8(output.stdout).expect("the value is text"))
     };
     for whose in ["acks=all", "producer-1.acks=all"] {
         let (code, said) = with(&["--set", whose]);
@@ -533,12 +534,12 @@ fn a_setting_is_tried_without_touching_the_file() {
         assert!(said.contains(&format!("set: {whose}\n")), "{said}");
         assert!(
             said.contains(
-                "2.8.2  5 records UNANSWERED; no promise was broken  written: loses batches by acks=1\n"
+                "2.8.2  5 records UNANSWERED; no promise was broken  the file says: loses batches by acks=1\n"
             ),
             "{said}"
         );
     }
-    // With two that must have a record, none is acknowledged at first, and so none is lost.
+    // With min.insync.replicas=2, no record is acknowledged at first, so none is lost.
     for whose in ["min.insync.replicas=2", "orders.min.insync.replicas=2"] {
         let (code, said) = with(&["--set", "acks=all", "--set", whose]);
         assert_eq!(code, Some(0), "{said}");
@@ -547,7 +548,7 @@ fn a_setting_is_tried_without_touching_the_file() {
     let (_, said) = with(&["--set", "broker-1.min.insync.replicas=2"]);
     assert!(said.contains("same verdict as in the file"), "{said}");
     let output = trial(directory.path(), &["eras", "x.json", "--set", "acks=all"]);
-    let said = String::from_utf8(output.stdout).expect("a text");
+    let said = String::from_utf8(output.stdout).expect("the value is text");
     assert!(
         said.contains("5 records UNANSWERED; no promise was broken  loses batches by acks=1\n"),
         "{said}"
@@ -558,15 +559,17 @@ fn a_setting_is_tried_without_touching_the_file() {
 fn every_value_of_a_setting_has_its_row() {
     let directory = tempfile::tempdir().expect("a directory");
     let lost = r#"{ "loses": ["batches"], "by": "acks=1" }"#;
-    std::fs::write(directory.path().join("x.json"), WORKLOAD.replace("LOST", lost)).expect("it is written");
+    std::fs::write(directory.path().join("x.json"), WORKLOAD.replace("LOST", lost))
+        .expect("the file is written");
     let with = |arguments: &[&str]| {
         let output = trial(directory.path(), &[&["sweep", "x.json"], arguments].concat());
-        (output.status.code(), String::from_utf8(output.stdout).expect("a text"))
+        (output.status.code(), String::from_utf8(output.stdout).expect("the value is text"))
     };
     let (code, said) = with(&["--set", "acks=1,all"]);
-    assert_eq!(code, Some(0), "a table is no verdict: {said}");
-    let row =
-        |value: &str| said.lines().find(|line| line.starts_with(value)).expect("it has a row").to_owned();
+    assert_eq!(code, Some(0), "a sweep exits with 0 whatever its rows show: {said}");
+    let row = |value: &str| {
+        said.lines().find(|line| line.starts_with(value)).expect("the value has a row").to_owned()
+    };
     assert!(row("1 ").contains("loses 5 batches") && said.contains("as expected"), "{said}");
     assert!(said.contains("\nacks  lost  unanswered  longest wait  longest no leader  written  "), "{said}");
     assert!(said.contains("The same in every row: failed 0"), "{said}");
@@ -578,7 +581,7 @@ fn every_value_of_a_setting_has_its_row() {
     );
     let (_, said) = with(&["--set", "acks=1,all", "--set", "min.insync.replicas=1,2", "--format", "json"]);
     let rows: Vec<serde_json::Value> =
-        said.lines().map(|line| serde_json::from_str(line).expect("an object a line")).collect();
+        said.lines().map(|line| serde_json::from_str(line).expect("one JSON object per line")).collect();
     let set =
         |row: usize| (rows[row]["set"]["acks"].as_str(), rows[row]["set"]["min.insync.replicas"].as_str());
     assert_eq!((rows.len(), set(1), set(2)), (4, (Some("1"), Some("2")), (Some("all"), Some("1"))));
@@ -587,26 +590,26 @@ fn every_value_of_a_setting_has_its_row() {
 }
 
 #[test]
-fn one_run_that_is_broken_off_does_not_stop_the_others() {
+fn an_aborted_run_does_not_stop_the_other_runs() {
     let directory = tempfile::tempdir().expect("a directory");
     let bad =
         WORKLOAD.replace("\"kill\": \"broker-0\"", "\"restart\": \"broker-0\"").replace("LOST", "\"holds\"");
-    std::fs::write(directory.path().join("a.json"), bad).expect("it is written");
+    std::fs::write(directory.path().join("a.json"), bad).expect("the file is written");
     let good = WORKLOAD.replace("LOST", r#"{ "loses": ["batches"], "by": "acks=1" }"#);
-    std::fs::write(directory.path().join("b.json"), good).expect("it is written");
+    std::fs::write(directory.path().join("b.json"), good).expect("the file is written");
     let output = trial(directory.path(), &["run", "."]);
     let said = one_error("one of two", &output, 2);
     assert!(said.contains("broker-0 is running at this moment"), "{said}");
-    let told = String::from_utf8(output.stdout).expect("a text");
+    let told = String::from_utf8(output.stdout).expect("the value is text");
     assert!(
-        told.contains("2.8.2  broken off") && told.contains("2.8.2  loses 5 batches by acks=1"),
+        told.contains("2.8.2  run aborted") && told.contains("2.8.2  loses 5 batches by acks=1"),
         "{told}"
     );
-    assert!(told.contains("2 scenarios, 2 runs, 1 BROKEN OFF"), "{told}");
+    assert!(told.contains("2 scenarios, 2 runs, 1 ABORTED"), "{told}");
 }
 
 #[test]
-fn a_reader_who_leaves_early_is_no_panic() {
+fn a_closed_output_pipe_causes_no_panic() {
     let directory = tempfile::tempdir().expect("a directory");
     std::fs::write(directory.path().join("x.json"), GOOD).expect("the file is written");
     let mut child = Command::new(env!("CARGO_BIN_EXE_trial"))
@@ -616,7 +619,7 @@ fn a_reader_who_leaves_early_is_no_panic() {
         .spawn()
         .expect("the command starts");
     drop(child.stdout.take());
-    let output = child.wait_with_output().expect("it ends");
+    let output = child.wait_with_output().expect("the process exits");
     assert_eq!(output.status.code(), Some(0));
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -626,7 +629,7 @@ fn a_reader_who_leaves_early_is_no_panic() {
 fn output_that_cannot_be_written_is_an_error() {
     let directory = tempfile::tempdir().expect("a directory");
     for arguments in [&["schema"][..], &["explore", "--era", "3.9", "--trials", "3"]] {
-        let full = std::fs::File::options().write(true).open("/dev/full").expect("a disk that is full");
+        let full = std::fs::File::options().write(true).open("/dev/full").expect("/dev/full can be opened");
         let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
         command.args(arguments).current_dir(directory.path()).env("NO_COLOR", "1").stdout(full);
         let output = command.output().expect("the command starts");
@@ -640,7 +643,7 @@ fn a_file_is_opened_whatever_its_path() {
     let directory = tempfile::tempdir().expect("a directory");
     std::fs::create_dir(directory.path().join("run=3")).expect("a directory");
     for name in ["run=3/x.json", "run=3/x"] {
-        std::fs::write(directory.path().join(name), GOOD).expect("it is written");
+        std::fs::write(directory.path().join(name), GOOD).expect("the file is written");
         let output = trial(directory.path(), &["replay", name]);
         assert_ne!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
         assert!(!output.stdout.is_empty());

@@ -1,21 +1,21 @@
-//! Every checker in running clusters: against its own recomputation from scratch, in worlds in which nothing may break,
-//! and in worlds into which a fault was planted. `scenarios` does the first in every scenario.
+//! Tests every checker in running clusters: against a full recomputation of its state, in worlds where no property may
+//! be violated, and in worlds with a planted fault. The `scenarios` test does the first of these in every scenario.
 //!
-//! Random worlds are drawn as data by proptest from fixed seeds, so that one that fails becomes as small as it can
-//! before it is shown. `TRIAL_WORLDS=200` draws more of them.
+//! proptest generates the random worlds from fixed seeds, and shrinks a failing world before it is shown.
+//! `TRIAL_WORLDS=200` generates more worlds.
 
 use crate::checker_worlds::planted::{self, Outcome, one_page_cache_is_lost};
 use crate::checker_worlds::random::{Faults, check_worlds};
 
 #[test]
-fn checkers_agree_with_a_full_look_in_random_worlds_before_2_8() {
+fn checkers_agree_with_a_full_recomputation_in_random_worlds_before_2_8() {
     for era in ["0.10.2", "1.1", "2.0.0", "2.0.1"] {
         check_worlds(era, Faults::Any, 5);
     }
 }
 
 #[test]
-fn checkers_agree_with_a_full_look_in_random_worlds_from_2_8_on() {
+fn checkers_agree_with_a_full_recomputation_in_random_worlds_from_2_8_on() {
     for era in ["2.8.0", "2.8.1", "3.0"] {
         check_worlds(era, Faults::Any, 5);
     }
@@ -36,7 +36,7 @@ fn nothing_breaks_in_random_worlds_of_3_4_and_3_9() {
 }
 
 #[test]
-fn what_power_takes_is_judged_by_what_was_promised_when_it_was_committed() {
+fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
     let raised = one_page_cache_is_lost(1, 2);
     let allowed = |name: &str| (name.to_owned(), Some("power-loss"));
     assert_eq!(raised, Outcome { violates: Vec::new(), loses: vec![allowed("m1"), allowed("m2")] });
@@ -46,8 +46,8 @@ fn what_power_takes_is_judged_by_what_was_promised_when_it_was_committed() {
 }
 
 #[test]
-fn a_leaving_broker_is_let_into_the_isr_again_where_no_fetch_has_an_epoch() {
-    // Up to 2.4 the epoch is asked for when a session begins, and not again (KAFKA-9338).
+fn a_stopping_broker_rejoins_the_isr_where_fetches_have_no_epoch_check() {
+    // Up to 2.4, the leader epoch is checked only when a fetch session starts (KAFKA-9338).
     for (era, broken) in [("0.10.2", true), ("1.1", true), ("2.4", true), ("2.5", false), ("3.3", false)] {
         let outcome = planted::run(era, "", r#""eligible-isr""#, planted::A_LEAVING_BROKER_FETCHES_ON);
         assert_eq!(outcome.violates.contains(&"eligible-isr".to_owned()), broken, "{era}: {outcome:?}");
@@ -56,7 +56,7 @@ fn a_leaving_broker_is_let_into_the_isr_again_where_no_fetch_has_an_epoch() {
 }
 
 #[test]
-fn a_consumer_skips_what_replaced_its_past_up_to_2_2() {
+fn a_consumer_skips_records_after_an_unclean_election_up_to_2_2() {
     let unclean = r#", "unclean.leader.election.enable": true"#;
     for (era, broken) in [("1.1", true), ("2.2.2", true), ("2.3.0", false), ("3.9", false)] {
         let outcome = planted::run(era, unclean, "", planted::A_CONSUMER_SLEEPS_THROUGH_AN_UNCLEAN_ELECTION);
@@ -67,7 +67,7 @@ fn a_consumer_skips_what_replaced_its_past_up_to_2_2() {
 }
 
 #[test]
-fn a_broker_that_hears_of_nothing_lives_in_the_past() {
+fn a_broker_cut_off_from_the_controllers_violates_metadata_arrives() {
     let cut = r#"{ "cut": { "from": "broker-1", "to": "zookeeper" } },"#;
     let change =
         r#"{ "set": { "topic": "orders", "settings": { "flush.messages": 7 } } }, { "run_for": "5s" }"#;

@@ -1,5 +1,5 @@
-//! A cluster is set up as its file says, as Kafka would. Where Trial chooses for the user, or ignores a part of the
-//! file, a note says so.
+//! A cluster is set up as its scenario file says, and as Kafka would set it up. Where Trial chooses a value for the
+//! user, or ignores a part of the file, it prints a note.
 
 use trial::scenario::parse::parse;
 use trial::scenario::problem::Problem;
@@ -26,7 +26,7 @@ fn ready(text: &str) -> Ready {
     checked(text, &[]).unwrap_or_else(|problem| panic!("{}", problem.render(false)))
 }
 
-/// What it is about, the releases, the cluster, and steps that say what Kafka does.
+/// Each case has a description, the releases, the cluster, and steps that assert Kafka's behaviour.
 const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
     (
         "without a controlled shutdown a broker stays the leader until its session ends",
@@ -38,7 +38,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
            { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } }"#,
     ),
     (
-        "the controller reads booleans in any case, and without spaces",
+        "the controller parses booleans ignoring case and surrounding spaces",
         &["3.9", "4.4"],
         r#""controller": "kraft", "brokers": 2,
            "topics": { "t": { "assignment": [[0, 1]], "unclean.leader.election.enable": " True" } }"#,
@@ -71,7 +71,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
            { "expect": { "leader": { "of": "t-0" } } }"#,
     ),
     (
-        "a topic without numbers gets the defaults of the brokers",
+        "a topic without a partition count or replication factor gets the brokers' defaults",
         &["2.8", "4.4"],
         r#""brokers": 2, "settings": { "num.partitions": 3, "default.replication.factor": 2 }, "topics": { "t": {} }"#,
         r#"{ "create_topic": { "topic": "u", "partitions": 4 } }, { "run_for": "1s" },
@@ -93,7 +93,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
         r#"{ "run_for": "5s" }, { "expect": { "owns": { "by": "consumer-1", "count": 1 } } }"#,
     ),
     (
-        "one replica of the transaction log is fewer than its default minimum",
+        "a transaction log with one replica is below its default min ISR",
         &["2.8"],
         r#""brokers": 1,
            "settings": { "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1 },
@@ -102,7 +102,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
            { "expect": { "told": { "by": "producer-1", "call": "init", "error": "TimeoutException" } } }"#,
     ),
     (
-        "controllers that are only counted skip the ids of brokers",
+        "controllers given as a count skip the ids of brokers",
         &["4.4"],
         r#""brokers": ["broker-101", "broker-103"]"#,
         r#"{ "run_for": "1s" },
@@ -153,7 +153,7 @@ fn a_cluster_does_what_its_file_says() {
 }
 
 #[test]
-fn what_trial_chooses_or_ignores_has_a_note() {
+fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
     const GROUP: &str =
         r#""topics": { "t": {} }, "clients": { "consumer-1": { "group.id": "g", "subscribe": "t" } }"#;
     const OWN_MIN_ISR: &str = r#""brokers": { "broker-0": { "min.insync.replicas": 2 } }"#;
@@ -226,7 +226,7 @@ fn what_trial_chooses_or_ignores_has_a_note() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_with_its_cause() {
+fn an_impossible_cluster_is_rejected_with_the_reason() {
     let one = r#""brokers": 1"#;
     let step = |step: &str| format!("{step}, {WAIT}");
     for (cluster, steps, wanted) in [
@@ -240,7 +240,7 @@ fn what_cannot_be_is_refused_with_its_cause() {
             WAIT,
             "controller-101 and broker-101",
         ),
-        (r#""brokers": 1, "topics": { "__cluster_metadata": {} }"#, WAIT, "the name of the metadata log"),
+        (r#""brokers": 1, "topics": { "__cluster_metadata": {} }"#, WAIT, "reserved for the metadata log"),
         (
             r#""brokers": 1, "features": { "metadata.verison": "3.7" }"#,
             WAIT,
@@ -252,7 +252,7 @@ fn what_cannot_be_is_refused_with_its_cause() {
         (
             r#""brokers": 1, "settings": { "default.replication.factor": 3 }, "topics": { "t": {} }"#,
             WAIT,
-            "it gets `default.replication.factor`",
+            "it uses `default.replication.factor`",
         ),
         (one, step(r#"{ "kill": "controller-1" }"#).as_str(), "the controllers are `controller-101`"),
         (one, step(r#"{ "fence": "controller-101" }"#).as_str(), "`controller-101` is not a broker"),
@@ -267,7 +267,7 @@ fn what_cannot_be_is_refused_with_its_cause() {
 fn defaults_of_topics_can_be_given_on_the_command_line() {
     let cluster = r#""brokers": 1, "settings": { "num.partitions": 2 }, "topics": { "t": {} }"#;
     let text = file(&["4.4"], cluster, r#"{ "run_until": { "leader": { "of": "t-1" } } }"#);
-    let more = checked(&text, &[("num.partitions", "5")]).expect("t-1 is there");
+    let more = checked(&text, &[("num.partitions", "5")]).expect("t-1 exists");
     assert_eq!(more.names.topics["t"], 5);
     let fewer = checked(&text, &[("num.partitions", "1")]).expect_err("t-1 is missing");
     assert_eq!(fewer.what, "there is no partition `t-1`");

@@ -1,4 +1,5 @@
-//! Settings against Kafka's own: every name, every default, every field that a default makes, in 34 releases.
+//! Compares settings with those of 34 real Kafka releases: every name, every default, and every config field derived
+//! from a default.
 
 use crate::vectors;
 use crate::vectors::{VERSIONS, at, covers};
@@ -18,30 +19,30 @@ use std::collections::BTreeMap;
 use std::io::Read;
 
 fn era(version: &str) -> Era {
-    Era::parse(version).expect("a release of Kafka's")
+    Era::parse(version).expect("a Kafka release")
 }
 
-/// Name and cell of every setting of a kind.
+/// Reads the test vectors for one kind of config: each setting's name and its defaults per release.
 fn table(kind: ConfigKind) -> BTreeMap<String, String> {
     let text = vectors::read(&format!("config-defaults/{}.tsv", kind.name()));
     let rows = text.lines().skip(1).filter_map(|line| line.split_once('\t'));
     rows.map(|(name, cell)| (name.to_owned(), cell.to_owned())).collect()
 }
 
-/// The default of a setting that a version has, as a user would write it; an empty text for Java's null.
+/// Returns the default of a setting in a release, as a user would write it. Java's null is an empty string.
 fn default_text(kind: ConfigKind, name: &str, version: &str) -> Option<String> {
     let cells = table(kind);
     let value = at(cells.get(name).unwrap_or_else(|| panic!("{name}")), version)?;
     Some(if value == "null" { String::new() } else { value.trim_matches('\'').to_owned() })
 }
 
-/// Without the quotes of a text.
+/// Removes the quotes around a string value.
 fn as_kafka_prints(value: &str) -> &str {
     value.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(value)
 }
 
 #[test]
-fn every_name_and_default_is_kafkas() {
+fn every_name_and_default_equals_kafkas() {
     for kind in ConfigKind::ALL {
         let table = table(kind);
         for version in VERSIONS {
@@ -62,7 +63,7 @@ fn every_name_and_default_is_kafkas() {
     }
 }
 
-/// A field as Kafka would write its setting.
+/// Formats a config field as Kafka would write the value of its setting.
 trait Written {
     fn written(&self) -> String;
 }
@@ -110,7 +111,7 @@ fn never(span: Option<Micros>) -> String {
     span.unwrap_or(Micros(u64::MAX)).written()
 }
 
-/// Asserts that each field is what Kafka's default of that setting says, in every version that has the setting.
+/// Asserts that each field equals Kafka's default for its setting, if the release has that setting. Returns the names.
 macro_rules! fields {
     ($kind:expr, $version:expr; $($name:literal => $written:expr,)*) => {{
         let checked = [$($name,)*];
@@ -122,7 +123,7 @@ macro_rules! fields {
 }
 
 #[test]
-fn every_field_is_made_by_its_default() {
+fn every_config_field_has_kafkas_default() {
     for version in VERSIONS {
         let era = era(version);
         let broker = BrokerConfig::new(&era, BrokerId(1), &[]).expect("defaults");
@@ -202,9 +203,10 @@ fn every_field_is_made_by_its_default() {
             "producer.id.expiration.ms" => broker.transactions.producer_expiration.written(),
             "log.message.timestamp.after.max.ms" => never(broker.topic_defaults.timestamp_after_max),
         };
-        // The first four say nothing by default but through another setting, or are the broker's own.
+        // These settings have no default of their own: they fall back to another setting, or are specific to one
+        // broker.
         let others = ["broker.id", "log.roll.ms", "log.flush.interval.ms"];
-        // Time-outs of the quorum that are not given stay as `QuorumConfig` has them.
+        // Quorum timeouts that are not configured keep the values in `QuorumConfig`.
         let quorum = QuorumConfig::new(Vec::new());
         let of_quorum = fields! { ConfigKind::Broker, "4.4.0";
             "controller.quorum.election.timeout.ms" => quorum.election_timeout.written(),
@@ -216,7 +218,7 @@ fn every_field_is_made_by_its_default() {
         };
         complete(ConfigKind::Broker, &[&checked[..], &of_quorum].concat(), &others);
 
-        // LogConfig's own defaults are the broker's: nobody set anything.
+        // With no overrides, LogConfig's defaults equal the broker's topic defaults.
         let topic: TopicConfig = broker.topic_defaults.with(&era, &[]).expect("no settings");
         let checked = fields! { ConfigKind::Topic, version;
             "segment.bytes" => topic.segment_bytes.written(),
@@ -311,11 +313,15 @@ fn every_field_is_made_by_its_default() {
 }
 
 fn policy(cleanup: CleanupPolicy) -> String {
-    assert_eq!((cleanup.delete, cleanup.compact), (true, false), "the only default there ever was");
+    assert_eq!(
+        (cleanup.delete, cleanup.compact),
+        (true, false),
+        "the default cleanup policy is `delete` in every release"
+    );
     "['delete']".to_owned()
 }
 
-/// Nothing that has an effect was forgotten above.
+/// Asserts that every setting that has an effect is in `checked` or in `others`.
 fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
     for definition in Definition::all(kind).iter().filter(|known| has_an_effect(kind, known.name)) {
         let name = definition.name;
@@ -324,8 +330,8 @@ fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
 }
 
 #[test]
-fn a_release_between_two_tables_has_the_settings_of_its_line() {
-    // What a patch release brings, the tables know: from 4.0.1 on they have nearly all of them.
+fn a_release_without_a_table_has_the_settings_of_its_release_line() {
+    // The tables cover the settings that patch releases add: from 4.0.1 on, nearly every patch release has a table.
     for release in RELEASES.iter().filter(|release| !VERSIONS.contains(&release.to_string().as_str())) {
         let line = era(&release.line());
         for kind in ConfigKind::ALL {
@@ -335,21 +341,21 @@ fn a_release_between_two_tables_has_the_settings_of_its_line() {
 }
 
 #[test]
-fn a_producer_makes_of_its_settings_what_kafkas_does() {
+fn a_producer_derives_the_same_effective_settings_as_kafkas() {
     let path = format!("{}/vectors/producer-config/effective.jsonl.gz", env!("CARGO_MANIFEST_DIR"));
     let mut text = String::new();
     let file = std::fs::File::open(path).expect("the vector");
-    GzDecoder::new(file).read_to_string(&mut text).expect("the vector is whole");
+    GzDecoder::new(file).read_to_string(&mut text).expect("the test vector can be decompressed");
     let mut compared = 0;
     for line in text.lines() {
-        let case: serde_json::Value = serde_json::from_str(line).expect("one object a line");
+        let case: serde_json::Value = serde_json::from_str(line).expect("one JSON object per line");
         let given: Vec<(String, String)> = case["config"]
             .as_object()
             .expect("settings")
             .iter()
-            .map(|(name, value)| (name.clone(), value.as_str().expect("a text").to_owned()))
+            .map(|(name, value)| (name.clone(), value.as_str().expect("the value is text").to_owned()))
             .collect();
-        // Transactions come later.
+        // Cases with a transactional id are not compared.
         if given.iter().any(|(name, _)| name == "transactional.id") {
             continue;
         }
@@ -360,7 +366,7 @@ fn a_producer_makes_of_its_settings_what_kafkas_does() {
                 .find(|effect| covers(effect["versions"].as_str().expect("versions"), version) == Some(true))
                 .expect("an effect for every version");
             let era = era(version);
-            // Old clients ignore what they do not know; here it is a mistake of the scenario.
+            // Old clients ignore unknown settings, but Trial rejects them, so they are left out.
             let given: Vec<_> = given
                 .iter()
                 .filter(|(name, _)| default_of(ConfigKind::Producer, &era, name).is_some())
@@ -393,7 +399,7 @@ fn a_producer_makes_of_its_settings_what_kafkas_does() {
     assert!(compared > 2000, "only {compared} cases");
 }
 
-/// A setting that some release knows, or nonsense.
+/// Generates a setting whose name is either known in some release or arbitrary text.
 fn setting(kind: ConfigKind) -> impl Strategy<Value = (String, String)> {
     let known: Vec<_> = Definition::all(kind).iter().map(|definition| definition.name.to_owned()).collect();
     let name = prop_oneof![9 => prop::sample::select(known), 1 => ".{0,30}"];
@@ -422,7 +428,7 @@ fn settings(kind: ConfigKind) -> impl Strategy<Value = Vec<(String, String)>> {
 
 proptest! {
     #[test]
-    fn no_value_panics_and_every_refusal_names_a_given_setting(
+    fn no_value_panics_and_every_rejection_names_a_given_setting(
         release in prop::sample::select(RELEASES.to_vec()),
         broker in settings(ConfigKind::Broker),
         topic in settings(ConfigKind::Topic),

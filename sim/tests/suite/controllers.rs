@@ -1,17 +1,17 @@
-//! What controllers decide in situations that no story tells. Each is a cluster, its steps, and what must be so in the end.
+//! Tests controller decisions that no scenario covers. Each case has a cluster and steps that assert the outcome.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// What it is about, the releases, what the cluster has beside its brokers, and the steps.
+/// A description, the releases, the cluster's fields other than its brokers, and the steps.
 type Situation = (&'static str, &'static [&'static str], &'static str, &'static str);
 
-/// Three brokers, and a quorum of controllers.
+/// Cases with three brokers and a KRaft controller quorum.
 const OF_A_QUORUM: &[Situation] = &[
     (
-        "a leader that took its own vote away does not count itself, and resigns without the other voters",
+        "a leader that removed itself from the voters does not count itself, and resigns without the other voters",
         &["4.1"],
         r#""features": { "kraft.version": 1 }, "topics": { "orders": { "assignment": [[0, 1]] } }"#,
         r#"{ "run_for": "1s" }, { "expect": { "controller": { "is": "controller-103" } } }, { "kill": "controller-101" },
@@ -19,14 +19,14 @@ const OF_A_QUORUM: &[Situation] = &[
            { "expect": { "not": { "controller": {} } } }"#,
     ),
     (
-        "a move elects nobody uncleanly, even where that is allowed",
+        "a reassignment causes no unclean election, even where that is allowed",
         &["3.9", "4.0"],
         r#""topics": { "orders": { "assignment": [[0]], "unclean.leader.election.enable": true } }"#,
         r#"{ "kill": "broker-0" }, { "run_until": { "fenced": "broker-0" } }, { "reassign": { "orders-0": [1] } },
            { "run_for": "5s" }, { "expect": { "state": { "of": "orders-0", "leader": -1 } } }"#,
     ),
     (
-        "a move whose only replica in sync is a new one can be cancelled where unclean elections are allowed",
+        "a reassignment whose only in-sync replica is a new one can be cancelled if unclean elections are allowed",
         &["3.9", "4.1"],
         r#""topics": { "orders": { "assignment": [[0, 1]], "unclean.leader.election.enable": true } }"#,
         r#"{ "kill": "broker-1" }, { "run_until": { "fenced": "broker-1" } }, { "reassign": { "orders-0": [1, 2] } },
@@ -34,7 +34,7 @@ const OF_A_QUORUM: &[Situation] = &[
            { "cancel_reassignment": "orders-0" }, { "run_for": "2s" }, { "list_reassignments": [] }"#,
     ),
     (
-        "a broker that is leaving gets no new replica",
+        "a broker that is shutting down gets no new replica",
         &["3.9", "4.1"],
         r#""topics": { "orders": { "assignment": [[0, 1, 2]] } }"#,
         r#"{ "pause": "broker-2" }, { "run_for": "500ms" }, { "shutdown": "broker-0" }, { "run_for": "1s" },
@@ -42,7 +42,7 @@ const OF_A_QUORUM: &[Situation] = &[
              "refused": "INVALID_REPLICATION_FACTOR" } }"#,
     ),
     (
-        "who stopped cleanly leads again, also if eligible leader replicas were switched on meanwhile",
+        "a cleanly stopped broker leads again, even if eligible leader replicas were enabled meanwhile",
         &["4.1"],
         r#""features": { "metadata.version": "4.1", "eligible.leader.replicas.version": 0 },
            "topics": { "orders": { "assignment": [[0]] } }"#,
@@ -51,7 +51,7 @@ const OF_A_QUORUM: &[Situation] = &[
            { "restart": "broker-0" }, { "run_until": { "leader": { "of": "orders-0", "is": "broker-0" } } }"#,
     ),
     (
-        "a move to fewer replicas waits for a dead one that is to stay",
+        "a reassignment to fewer replicas waits for a dead target replica",
         &["4.3"],
         r#""topics": { "orders": { "assignment": [[0, 1, 2]] } }"#,
         r#"{ "kill": "broker-1" }, { "run_until": { "fenced": "broker-1" } }, { "reassign": { "orders-0": [0, 1] } },
@@ -61,10 +61,10 @@ const OF_A_QUORUM: &[Situation] = &[
 
 const ONE_TOPIC: &str = r#""topics": { "orders": { "assignment": [[0]] } }"#;
 
-/// A broker alone with ZooKeeper.
+/// Cases with a single broker and ZooKeeper.
 const OF_ZOOKEEPER: &[Situation] = &[
     (
-        "up to 1.0 a broker is controller before it has registered: it finds itself dead, and elects itself once more",
+        "up to 1.0 a broker becomes controller before it registers, so it sees itself as dead and is elected again",
         &["0.10.2", "0.11.0", "1.0"],
         ONE_TOPIC,
         r#"{ "shutdown": "broker-0" }, { "run_for": "5s" }, { "restart": "broker-0" }, { "run_for": "5s" },
@@ -72,7 +72,7 @@ const OF_ZOOKEEPER: &[Situation] = &[
            { "expect": { "state": { "of": "orders-0", "leader_epoch": 2 } } }"#,
     ),
     (
-        "from 1.1 on it registers first, and leads on in the same epoch",
+        "from 1.1 on a broker registers first, and keeps leading in the same leader epoch",
         &["1.1", "2.8"],
         ONE_TOPIC,
         r#"{ "shutdown": "broker-0" }, { "run_for": "5s" }, { "restart": "broker-0" }, { "run_for": "5s" },
@@ -81,12 +81,12 @@ const OF_ZOOKEEPER: &[Situation] = &[
 ];
 
 #[test]
-fn controllers_of_a_quorum_decide_as_kafkas_do() {
+fn kraft_controllers_decide_as_in_kafka() {
     hold(r#""controller": "kraft", "brokers": 3"#, OF_A_QUORUM);
 }
 
 #[test]
-fn controllers_with_zookeeper_decide_as_kafkas_do() {
+fn zookeeper_controllers_decide_as_in_kafka() {
     hold(r#""controller": "zookeeper", "brokers": 1"#, OF_ZOOKEEPER);
 }
 
@@ -102,7 +102,7 @@ fn hold(nodes: &str, situations: &[Situation]) {
         let ready = parse(Source::of("situation.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
         let ready = ready.unwrap_or_else(|problem| panic!("{what}: {}", problem.render(false)));
         for era in &ready.eras {
-            let result = run(&ready, era, 0, false).expect("it runs");
+            let result = run(&ready, era, 0, false).expect("the run starts");
             assert!(result.unmet.is_none(), "{what}, {era}: {:?}", result.unmet);
         }
     }

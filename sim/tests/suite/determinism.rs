@@ -1,4 +1,4 @@
-//! One seed, one history: the same hash twice, in a fork, with or without a host, whoever looks on.
+//! A seed determines its run: the hash is equal in a second run, in a fork, and with or without a madsim host.
 
 use crate::probe::busy::{run, workload};
 use crate::probe::*;
@@ -9,22 +9,22 @@ use trial::kernel::host::host;
 use trial::world::World;
 
 #[test]
-fn one_seed_has_one_history() {
+fn a_seed_always_gives_the_same_run() {
     let mut hashes = Vec::new();
     for seed in 0..20 {
         let first = run(&mut workload(seed), 1, |_, _| ());
         assert_eq!(first, run(&mut workload(seed), 1, |_, _| ()), "seed {seed}");
-        assert!(first.0 > 500, "something happens: {} events", first.0);
+        assert!(first.0 > 500, "too few events: {}", first.0);
         hashes.push(first.1);
     }
     hashes.sort_unstable();
     hashes.dedup();
-    assert_eq!(hashes.len(), 20, "each seed has its own");
+    assert_eq!(hashes.len(), 20, "each seed must have a different hash");
     assert_ne!(run(&mut workload(3), 1, |_, _| ()), run(&mut workload(3), 2, |_, _| ()));
 }
 
 #[test]
-fn a_fork_goes_on_as_the_original_does_wherever_it_is_made() {
+fn a_fork_from_any_point_continues_like_the_original() {
     for seed in 0..6 {
         let mut forks = Vec::new();
         let original = run(&mut workload(seed), seed, |_, world| forks.push(world.clone()));
@@ -35,7 +35,7 @@ fn a_fork_goes_on_as_the_original_does_wherever_it_is_made() {
 }
 
 #[test]
-fn a_fork_may_be_made_at_any_event_and_leaves_the_original_alone() {
+fn a_fork_at_any_event_does_not_affect_the_original() {
     let mut world = workload(5);
     let until = Time(80_000);
     let mut forks = Vec::new();
@@ -52,7 +52,7 @@ fn a_fork_may_be_made_at_any_event_and_leaves_the_original_alone() {
 }
 
 #[test]
-fn how_a_stretch_of_time_is_cut_up_changes_nothing() {
+fn running_in_small_time_slices_gives_the_same_hash() {
     for seed in [0, 4] {
         let mut whole = workload(seed);
         whole.command_at(Time(5_000), NodeId(1), Command::DeleteZnode("spin 60000".to_owned()));
@@ -66,7 +66,7 @@ fn how_a_stretch_of_time_is_cut_up_changes_nothing() {
 }
 
 #[test]
-fn drawn_ties_change_the_order_and_are_drawn_from_the_seed() {
+fn random_tie_breaking_changes_the_order_and_depends_on_the_seed() {
     let tied = |seed: u64| {
         let mut world = workload(seed);
         world.draw_ties();
@@ -77,7 +77,7 @@ fn drawn_ties_change_the_order_and_are_drawn_from_the_seed() {
 }
 
 #[test]
-fn drawn_ties_let_both_orders_happen_and_never_reorder_a_channel() {
+fn random_tie_breaking_allows_both_orders_and_never_reorders_a_channel() {
     let mut first = [0; 2];
     for seed in 1..30 {
         let network = trial::world::spec::NetworkSpec { jitter: Micros::ZERO, ..Default::default() };
@@ -103,7 +103,7 @@ fn drawn_ties_let_both_orders_happen_and_never_reorder_a_channel() {
 }
 
 #[test]
-fn the_host_changes_nothing() {
+fn a_madsim_host_does_not_change_the_run() {
     for seed in 0..5 {
         let bare = run(&mut workload(seed), seed, |_, _| ());
         assert_eq!(host(seed, || run(&mut workload(seed), seed, |_, _| ())), bare);
@@ -111,14 +111,14 @@ fn the_host_changes_nothing() {
 }
 
 #[test]
-fn a_world_may_be_sent_and_shared() {
+fn a_world_is_send_sync_and_clone() {
     fn check<T: Send + Sync + Clone>() {}
     check::<World>();
 }
 
 #[test]
-fn the_hash_of_a_known_run_is_known() {
-    // Changes with the encoding of events, with latencies and with costs; never with the machine, the build or the
-    // host.
+fn a_fixed_run_has_its_recorded_hash() {
+    // This hash depends on the encoding of events, on latencies and on costs, but never on the machine, the build or
+    // the host.
     assert_eq!(run(&mut workload(11), 3, |_, _| ()), (643, 8842478917524565619));
 }

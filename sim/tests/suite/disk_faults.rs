@@ -1,4 +1,4 @@
-//! Faults of the simulated disk, what its calls cost, and what its names do.
+//! Tests the simulated disk: its faults, the time that its calls take, and the durability of file names.
 
 use kafka::disk::{Disk, DiskError, Extent, HEADER_LENGTH};
 use kafka::time::Micros;
@@ -16,7 +16,7 @@ fn plain(bytes: &'static [u8]) -> Extent {
 }
 
 #[test]
-fn a_broken_disk_fails_every_call_until_it_is_mended() {
+fn a_broken_disk_fails_every_call_until_it_is_repaired() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     assert!(disk.fault(DiskFault::Broken(true)));
@@ -32,7 +32,7 @@ fn a_broken_disk_fails_every_call_until_it_is_mended() {
 }
 
 #[test]
-fn a_full_disk_can_be_read_and_tidied() {
+fn a_full_disk_allows_reads_truncation_and_deletion() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     disk.append(file, plain(b"xyz")).expect("no fault");
@@ -47,7 +47,7 @@ fn a_full_disk_can_be_read_and_tidied() {
 }
 
 #[test]
-fn rot_changes_one_bit_on_the_platter_and_in_no_copy() {
+fn rot_changes_one_durable_bit_and_does_not_affect_clones() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     for _ in 0..100 {
@@ -61,7 +61,7 @@ fn rot_changes_one_bit_on_the_platter_and_in_no_copy() {
         assert!(disk.fault(rot(position)));
         disk.power_loss(Survives::Nothing, &mut || 0);
         let (before, after) = (copy.read_path("/kafka-logs/a"), disk.read_path("/kafka-logs/a"));
-        let (before, after) = (before.expect("it is there"), after.expect("it is there"));
+        let (before, after) = (before.expect("the file exists"), after.expect("the file exists"));
         let changed: Vec<usize> = (0..before.len()).filter(|index| before[*index] != after[*index]).collect();
         assert_eq!(changed, [at], "{position}");
     }
@@ -72,20 +72,20 @@ fn rot_changes_one_bit_on_the_platter_and_in_no_copy() {
 }
 
 #[test]
-fn a_lost_file_is_gone_for_good() {
+fn a_lost_file_stays_lost_after_a_power_loss() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     disk.append(file, plain(b"xyz")).expect("no fault");
     disk.flush(file).expect("no fault");
     assert!(disk.fault(DiskFault::Lose { file: "a".into() }));
     assert!(!disk.fault(DiskFault::Lose { file: "a".into() }));
-    assert_eq!(disk.read(file, 0, 3).as_deref(), Ok(&b"xyz"[..]), "whoever has it open still reads it");
+    assert_eq!(disk.read(file, 0, 3).as_deref(), Ok(&b"xyz"[..]), "an open file can still be read");
     disk.power_loss(Survives::Nothing, &mut || 0);
     assert!(!disk.exists("/kafka-logs/a"));
 }
 
 #[test]
-fn a_wiped_disk_is_a_new_one_and_open_files_fail() {
+fn a_wiped_disk_is_empty_and_its_open_files_fail() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     disk.append(file, plain(b"xyz")).expect("no fault");
@@ -127,7 +127,8 @@ fn calls_cost_time() {
     assert_eq!(disk.take_cost(), Micros(0));
 }
 
-/// A directory with a flushed file and a renamed one; then something else is flushed, or nothing.
+/// Builds a disk with two flushed files, and renames one over the other. With `flush_other`, an unrelated file is
+/// flushed afterwards.
 fn renamed(journal: Journal, flush_other: bool) -> SimDisk {
     let mut disk = disk().with_journal(journal);
     for name in ["old", "new"] {
@@ -146,7 +147,7 @@ fn renamed(journal: Journal, flush_other: bool) -> SimDisk {
 }
 
 #[test]
-fn a_rename_has_happened_or_it_has_not() {
+fn a_rename_is_atomic_across_a_power_loss() {
     let read = |disk: &SimDisk, name: &str| {
         disk.read_path(&format!("/kafka-logs/{name}")).map(|bytes| bytes.to_vec())
     };
@@ -172,7 +173,7 @@ fn a_rename_has_happened_or_it_has_not() {
 }
 
 #[test]
-fn a_directory_comes_back_whole() {
+fn an_unflushed_directory_removal_is_undone_by_a_power_loss() {
     let mut disk = disk();
     disk.create_directory("/kafka-logs/orders-0").expect("no fault");
     let file = disk.open("/kafka-logs/orders-0/log", true).expect("no fault");
@@ -186,7 +187,7 @@ fn a_directory_comes_back_whole() {
 }
 
 #[test]
-fn files_without_a_name_are_forgotten() {
+fn the_slots_of_unlinked_files_are_reused() {
     let mut disk = disk();
     for number in 0..2000u32 {
         let file = disk.open("/kafka-logs/c.tmp", true).expect("no fault");
@@ -212,15 +213,15 @@ fn a_torn_tail_leaves_half_of_the_last_write_of_each_file() {
             }
         }
     }
-    disk.power_loss(Survives::TornTail, &mut || unreachable!("nothing is drawn"));
+    disk.power_loss(Survives::TornTail, &mut || unreachable!("no random number is needed"));
     let left = |name: &str| disk.read_path(&format!("/kafka-logs/{name}")).map(|bytes| bytes.to_vec());
     assert_eq!(left("a").as_deref(), Some(&b"wxyzwxyzwx"[..]));
-    assert_eq!(left("b").as_deref(), Some(&b"wxyz"[..]), "all of it was flushed");
-    assert_eq!(left("c").as_deref(), Some(&b""[..]), "a name survives");
+    assert_eq!(left("b").as_deref(), Some(&b"wxyz"[..]), "the whole file was flushed");
+    assert_eq!(left("c").as_deref(), Some(&b""[..]), "the name of an empty file survives");
 }
 
 #[test]
-fn a_bad_sector_spoils_reading_and_nothing_else() {
+fn a_bad_sector_fails_only_reads_of_its_file() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
     let other = disk.open("/kafka-logs/b", true).expect("no fault");
@@ -237,7 +238,7 @@ fn a_bad_sector_spoils_reading_and_nothing_else() {
 }
 
 #[test]
-fn what_is_written_back_survives_names_and_all() {
+fn written_back_data_and_names_survive_a_power_loss() {
     for (written_back, left) in [(false, None), (true, Some(&b"xyz"[..]))] {
         let mut disk = disk().with_journal(Journal::Strict);
         let file = disk.open("/kafka-logs/a", true).expect("no fault");

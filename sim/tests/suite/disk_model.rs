@@ -1,4 +1,4 @@
-//! The simulated disk against a model that keeps whole files and copies everything.
+//! Compares the simulated disk with a simple model that stores whole files and copies everything.
 
 use bytes::Bytes;
 use kafka::disk::{Disk, DiskError, Extent, FileId, HEADER_LENGTH};
@@ -45,7 +45,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(act, 1..250)
 }
 
-/// How long something is dirty before it is written back, and how often somebody looks, in seconds.
+/// How long data stays dirty before it is written back, and the interval between write-back checks, in seconds.
 const OLD: u64 = 30;
 const LOOKS_EVERY: u64 = 5;
 
@@ -53,18 +53,18 @@ const LOOKS_EVERY: u64 = 5;
 struct ModelFile {
     live: Vec<u8>,
     durable: Vec<u8>,
-    /// Since when they differ.
+    /// The time since which `live` and `durable` differ.
     dirty_since: Option<u64>,
-    /// Which operation of the journal its last truncation was.
+    /// The journal operation number of the file's last truncation.
     truncated: usize,
 }
 
-/// What the journal holds.
+/// An entry in the file system's journal.
 #[derive(Clone, Debug)]
 enum Operation {
-    /// The names as they are from then on.
+    /// The complete mapping of names to files after a change.
     Names(BTreeMap<String, usize>),
-    /// A file was cut to this length.
+    /// A truncation: the file and its new length.
     Cut(usize, usize),
 }
 
@@ -75,7 +75,7 @@ struct Model {
     files: Vec<ModelFile>,
     live: BTreeMap<String, usize>,
     durable: BTreeMap<String, usize>,
-    /// What is not durable yet: the number of each operation, its time, and what it was.
+    /// The operations that are not durable yet, each with its number and time.
     journal: Vec<(usize, u64, Operation)>,
     operations: usize,
 }
@@ -99,7 +99,7 @@ impl Model {
         }
     }
 
-    /// Names and truncations are durable that the journal has before this operation.
+    /// Makes the name changes and truncations before operation `number` durable.
     fn commit_before(&mut self, number: usize) {
         while self.journal.first().is_some_and(|(first, ..)| *first < number) {
             match self.journal.remove(0).2 {
@@ -120,7 +120,7 @@ impl Model {
         self.journal.retain(|(.., operation)| !matches!(operation, Operation::Cut(cut, _) if *cut == file));
     }
 
-    /// Time passes, second by second: the operating system does what it does by itself.
+    /// Advances time second by second, and runs the operating system's periodic write-back.
     fn wait(&mut self, seconds: u64) {
         for now in self.now + 1..=self.now + seconds {
             self.now = now;
@@ -167,7 +167,7 @@ impl Model {
         }
     }
 
-    /// The power is gone, and what is not durable with it.
+    /// Models a power loss, which discards everything that is not durable.
     fn lose_all(&mut self) {
         for file in &mut self.files {
             file.live.clone_from(&file.durable);
@@ -193,7 +193,7 @@ fn bytes(seed: usize, length: usize) -> Vec<u8> {
     (0..length).map(|index| (seed * 31 + index * 7) as u8).collect()
 }
 
-/// Plays `acts` on disk and model at once.
+/// Applies `acts` to both the disk and the model, and compares them after each act.
 fn play(acts: &[Act], strict: bool) {
     let journal = if strict { Journal::Strict } else { Journal::InOrder };
     let mut disk = SimDisk::of(DiskSpec { journal, ..DiskSpec::default() });
@@ -291,7 +291,7 @@ fn play(acts: &[Act], strict: bool) {
             Act::Fork => forks.push((disk.clone(), model.clone())),
             Act::Kill => disk.end_of_life(),
             Act::PowerLoss => {
-                disk.power_loss(Survives::Nothing, &mut || unreachable!("nothing is drawn"));
+                disk.power_loss(Survives::Nothing, &mut || unreachable!("no random number is needed"));
                 model.lose_all();
             }
             Act::Wait(seconds) => {
@@ -319,7 +319,7 @@ proptest! {
     }
 
     #[test]
-    fn what_survives_is_a_prefix_with_a_torn_end(
+    fn a_power_loss_leaves_a_prefix_with_a_torn_end(
         flushed in 0usize..150,
         unflushed in 0usize..150,
         draws in prop::collection::vec(any::<u64>(), 1..20),
@@ -346,18 +346,18 @@ proptest! {
         }
         let mut draws = draws.into_iter().cycle();
         disk.flush_directory("/").expect("no fault");
-        disk.power_loss(Survives::SomePrefix, &mut || draws.next().expect("a cycle"));
-        let left = disk.read_path("/f").expect("its name was flushed");
+        disk.power_loss(Survives::SomePrefix, &mut || draws.next().expect("a cycled iterator never ends"));
+        let left = disk.read_path("/f").expect("the file name was flushed");
         prop_assert!(whole.starts_with(&left));
         prop_assert!(left.len() >= least);
         if cut {
-            // What was cut off comes back only where the flush of a directory does not commit the truncation.
+            // Truncated data comes back only if flushing a directory does not commit the truncation.
             prop_assert!(left.len() == least || strict && left.len() == flushed * 10);
         }
     }
 
     #[test]
-    fn a_name_given_after_a_truncation_is_not_there_without_it(
+    fn a_file_created_after_a_truncation_survives_only_with_the_truncation(
         draws in prop::collection::vec(any::<u64>(), 1..20),
         any_subset in any::<bool>(),
     ) {
@@ -370,12 +370,12 @@ proptest! {
         disk.append(file, Extent::plain(vec![2; 10].into())).expect("no fault");
         let mut draws = draws.into_iter().cycle();
         let survives = if any_subset { Survives::AnySubset } else { Survives::SomePrefix };
-        disk.power_loss(survives, &mut || draws.next().expect("a cycle"));
-        let left = disk.read_path("/f").expect("its name was flushed");
+        disk.power_loss(survives, &mut || draws.next().expect("a cycled iterator never ends"));
+        let left = disk.read_path("/f").expect("the file name was flushed");
         prop_assert_eq!(&left[..4], &[1; 4]);
         let is_cut = left.len() == 4 || left[4] != 1;
-        prop_assert!(is_cut || left.len() == 10, "it is cut or it is not");
-        prop_assert!(is_cut || disk.read_path("/later").is_none(), "the journal is in order");
+        prop_assert!(is_cut || left.len() == 10, "a truncation must be atomic");
+        prop_assert!(is_cut || disk.read_path("/later").is_none(), "the journal must commit in order");
     }
 
     #[test]
@@ -391,11 +391,11 @@ proptest! {
             disk.append(file, Extent::plain(vec![255; 10].into())).expect("no fault");
         }
         let mut draws = draws.into_iter().cycle();
-        disk.power_loss(Survives::AnySubset, &mut || draws.next().expect("a cycle"));
-        let left = disk.read_path("/f").expect("its name was flushed");
+        disk.power_loss(Survives::AnySubset, &mut || draws.next().expect("a cycled iterator never ends"));
+        let left = disk.read_path("/f").expect("the file name was flushed");
         prop_assert!(left.len() >= 10 && left.len() <= 10 + 10 * unflushed);
         prop_assert!(left[..10].iter().all(|byte| *byte == 255));
         prop_assert!(left.chunks(10).all(|piece| piece.iter().all(|byte| *byte == piece[0])));
-        prop_assert!(left.last() == Some(&255), "a file does not end with what was lost");
+        prop_assert!(left.last() == Some(&255), "a file must not end with a lost write");
     }
 }

@@ -1,5 +1,6 @@
-//! The disks of a run as files, beside what Kafka 4.3.0 wrote (`vectors/log-dir`): the same files, and the same bytes where nothing in
-//! them is drawn. And the folder of `--disks`: what is there already is safe.
+//! Compares the disks that a run exports with the files that Kafka 4.3.0 wrote (`vectors/log-dir`). They must have the
+//! same files, and the same bytes where a file has no random content. Also checks that `--disks` never deletes a user's
+//! files.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,7 @@ use std::process::{Command, Output};
 
 const SCENARIO: &str = "../scenarios/quorum/quick-restart-after-kill.json";
 
-/// A folder of its own for a test, gone when it ends.
+/// A temporary folder for one test, removed when the test ends.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -40,7 +41,7 @@ fn read(path: &Path) -> Vec<u8> {
 }
 
 #[test]
-fn a_node_leaves_the_files_that_kafka_leaves() {
+fn a_node_writes_the_same_files_as_kafka() {
     let folder = Folder::new("files");
     let output = run(&folder.0, &[]);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -49,12 +50,12 @@ fn a_node_leaves_the_files_that_kafka_leaves() {
         let logs = folder.0.join(node).join("kafka-logs");
         let (own, real) =
             (logs.join("__cluster_metadata-0"), kafka.join("__cluster_metadata/__cluster_metadata-0"));
-        // The state of idempotent producers is there after a stop in order only.
+        // A producer state snapshot exists only after a clean shutdown.
         let mut expected = names(&real);
         expected.retain(|name| !name.ends_with(".snapshot"));
         assert_eq!(names(&own), expected, "{node}");
         assert_eq!(read(&own.join("partition.metadata")), read(&real.join("partition.metadata")), "{node}");
-        // Ids and the date differ.
+        // Only the keys are compared, because the ids and the date differ.
         let keys = |path: &Path| -> Vec<String> {
             let text = String::from_utf8(read(path)).expect("text");
             let lines = text.lines().filter(|line| !line.starts_with('#'));
@@ -74,17 +75,17 @@ fn a_node_leaves_the_files_that_kafka_leaves() {
 }
 
 #[test]
-fn only_what_a_run_has_left_is_replaced() {
+fn only_the_files_of_earlier_runs_are_replaced() {
     let folder = Folder::new("folder");
     assert!(run(&folder.0, &["--seeds", "0..2"]).status.success());
     let place = "scenarios/quorum/quick-restart-after-kill/4.3.2";
     assert_eq!(names(&folder.0.join(place)), ["seed-0", "seed-1"].map(str::to_owned).into());
     let again = run(&folder.0, &[]);
     assert!(again.status.success());
-    assert!(String::from_utf8_lossy(&again.stderr).contains("are replaced"));
+    assert!(String::from_utf8_lossy(&again.stderr).contains("replacing the disks of earlier runs"));
     assert!(!folder.0.join("scenarios").exists(), "the first runs are gone");
     let own = folder.0.join("broker-0/notes.txt");
-    std::fs::write(&own, "mine").expect("written");
+    std::fs::write(&own, "mine").expect("the file is written");
     let refused = run(&folder.0, &[]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&refused.stderr).contains("notes.txt"));

@@ -1,4 +1,4 @@
-//! The encoding behind the hash: two messages that differ in any field that matters have different hashes.
+//! Tests the encoding that feeds the run hash: two messages that differ in any relevant field have different hashes.
 
 use bytes::Bytes;
 use kafka::command::{Command, Placement, ProducerRecord, SendId, StartAt};
@@ -30,7 +30,7 @@ use std::sync::Arc;
 use trial::kernel::encoding;
 use trial::kernel::hash::RunningHash;
 
-/// Asserts that no two of these are encoded alike.
+/// Asserts that no two of the messages have the same hash.
 fn all_differ<T: Debug>(messages: &[T], encode: impl Fn(&mut RunningHash, &T)) {
     let hashes: Vec<u64> = messages
         .iter()
@@ -42,12 +42,12 @@ fn all_differ<T: Debug>(messages: &[T], encode: impl Fn(&mut RunningHash, &T)) {
         .collect();
     for (index, hash) in hashes.iter().enumerate() {
         if let Some(twin) = hashes[..index].iter().position(|other| other == hash) {
-            panic!("encoded alike:\n{:?}\n{:?}", messages[twin], messages[index]);
+            panic!("equal encodings:\n{:?}\n{:?}", messages[twin], messages[index]);
         }
     }
 }
 
-/// The message, and one for each change of it.
+/// Returns the message, followed by one copy for each given field change.
 macro_rules! variations {
     ($message:expr, $($field:ident $([$index:literal])? $(. $rest:tt)* = $value:expr),* $(,)?) => {{
         let message = $message;
@@ -540,7 +540,7 @@ fn responses() -> Vec<Response> {
         all.push(EndQuorumEpochResponse { error, leader, epoch }.into());
     }
     all.extend(zookeeper_responses().into_iter().map(Into::into));
-    // A response without errors was made twice for three of the APIs.
+    // Removes duplicates: the loop above builds the error-free response twice for three of the APIs.
     let mut once: Vec<Response> = Vec::new();
     for response in all {
         if !once.contains(&response) {
@@ -677,21 +677,21 @@ fn commands() -> Vec<Command> {
 }
 
 #[test]
-fn requests_that_differ_are_written_down_differently() {
+fn different_requests_are_encoded_differently() {
     let all = requests();
     assert!(all.len() > 80, "{}", all.len());
     all_differ(&all, encoding::request);
 }
 
 #[test]
-fn responses_that_differ_are_written_down_differently() {
+fn different_responses_are_encoded_differently() {
     let all = responses();
     assert!(all.len() > 80, "{}", all.len());
     all_differ(&all, encoding::response);
 }
 
 #[test]
-fn commands_and_watches_that_differ_are_written_down_differently() {
+fn different_commands_and_watch_events_are_encoded_differently() {
     all_differ(&commands(), encoding::command);
     let kinds = [WatchKind::Created, WatchKind::Deleted, WatchKind::DataChanged, WatchKind::ChildrenChanged];
     let mut events: Vec<WatchEvent> = kinds.map(|kind| WatchEvent { path: "/a".into(), kind }).to_vec();

@@ -1,33 +1,36 @@
-//! Error codes against Kafka's own: codes, names by release, and what a client does about them.
+//! Compares error codes with those of real Kafka: the codes, their names per release, and how a client reacts to them.
 
 use crate::vectors;
 use crate::vectors::{VERSIONS, at, covers};
 use kafka::era::Era;
 use kafka::error::KafkaError;
 
-/// Where an old release reacted otherwise. `KafkaError` has the newer answer for all eras: no broker here gives a
-/// client of such an era the first of them, the second belongs to idempotence, and producers tried again after the
-/// third before it was called retriable.
-const OTHERWISE: [(KafkaError, &str); 3] = [
+/// The errors that old releases classified differently, with those releases. `KafkaError` uses the newer classification
+/// in all releases. No simulated broker returns the first error to such an old client, the second is handled by the
+/// idempotence code, and producers retried after the third even before it was marked retriable.
+const CLASSIFIED_DIFFERENTLY: [(KafkaError, &str); 3] = [
     (KafkaError::ReplicaNotAvailable, "0.10.2.2-2.5.1"),
     (KafkaError::DuplicateSequenceNumber, "0.11.0.3"),
     (KafkaError::ConcurrentTransactions, "0.11.0.3-3.2.3"),
 ];
 
 #[test]
-fn codes_names_and_reactions_are_kafkas() {
+fn codes_names_and_client_reactions_equal_kafkas() {
     let text = vectors::read("errors/errors.tsv");
     let rows: Vec<Vec<&str>> = text.lines().skip(1).map(|line| line.split('\t').collect()).collect();
     for error in KafkaError::ALL {
         let row = rows
             .iter()
             .find(|row| row[0] == error.code().to_string())
-            .unwrap_or_else(|| panic!("{error} is no code of Kafka's"));
+            .unwrap_or_else(|| panic!("Kafka has no error code for {error}"));
         let since = VERSIONS.iter().position(|version| *version == row[1]).expect("a version");
         for version in &VERSIONS[since..] {
             let era = Era::parse(version).expect("a release");
             assert_eq!(Some(error.name(&era)), at(row[2], version), "{error} in {version}");
-            if OTHERWISE.iter().any(|(other, run)| other == error && covers(run, version) == Some(true)) {
+            if CLASSIFIED_DIFFERENTLY
+                .iter()
+                .any(|(other, run)| other == error && covers(run, version) == Some(true))
+            {
                 continue;
             }
             let retriable = at(row[3], version) == Some("true");
@@ -38,5 +41,5 @@ fn codes_names_and_reactions_are_kafkas() {
         }
     }
     let codes: Vec<_> = KafkaError::ALL.iter().map(|error| error.code()).collect();
-    assert!(codes.is_sorted_by(|one, other| one < other), "by code: {codes:?}");
+    assert!(codes.is_sorted_by(|one, other| one < other), "the errors must be sorted by code: {codes:?}");
 }

@@ -1,5 +1,5 @@
-//! Exploring: plans are drawn alike everywhere, are valid in every era, stay within their budget; what was carried out
-//! runs again to the same hash; and a known flaw is found by the shared profile.
+//! Tests `trial explore`. Plans are generated identically on every machine, are valid in every release, and stay within
+//! their fault budget. A failing trial replays to the same hash, and a general profile finds a known bug.
 
 use kafka::era::Era;
 use proptest::prelude::*;
@@ -22,14 +22,14 @@ use trial::scenario::step::{Fault, Step};
 use trial::scenario::validate::{Ready, validate};
 use trial::scenario::write::write;
 
-/// A release of every rung that the ladder has, more or less.
+/// A sample of releases that covers most rule changes.
 const ERAS: [&str; 16] = [
     "0.10.2", "0.11.0", "1.0", "1.1", "2.0.0", "2.0.1", "2.1", "2.2", "2.4", "2.6.0", "2.7", "2.8.0",
     "2.8.1", "3.0.0", "3.5", "3.9",
 ];
 
 fn question(era: &str, profile: Profile) -> Question {
-    let era = Era::parse(era).expect("a release of Kafka");
+    let era = Era::parse(era).expect("a Kafka release");
     Question {
         era,
         rules: Vec::new(),
@@ -40,7 +40,7 @@ fn question(era: &str, profile: Profile) -> Question {
     }
 }
 
-/// The profiles that any release can have.
+/// Returns the profiles that every release supports.
 fn with_zookeeper() -> impl Iterator<Item = Profile> {
     Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum)
 }
@@ -53,7 +53,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 400, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn plans_are_valid_in_every_era_and_read_as_they_are_written(
+    fn plans_are_valid_in_every_era_and_survive_writing_and_parsing(
         seed in any::<u64>(), era in prop::sample::select(ERAS.to_vec()), profile in profiles(),
     ) {
         let drawn = question(era, profile).plan(seed).0.scenario;
@@ -62,11 +62,11 @@ proptest! {
         prop_assert_eq!(&*parsed.scenario, &drawn, "{}", text);
         let ready = validate(parsed, None, &[]);
         prop_assert!(ready.is_ok(), "{}\n{}", ready.unwrap_err(), text);
-        prop_assert!(ready.unwrap().unused.is_empty(), "a setting without effect is drawn: {}", text);
+        prop_assert!(ready.unwrap().unused.is_empty(), "the plan has a setting without effect: {}", text);
     }
 
     #[test]
-    fn no_plan_damages_more_machines_than_the_contract_survives(seed in any::<u64>(), profile in profiles()) {
+    fn no_plan_damages_more_machines_than_kafka_promises_to_survive(seed in any::<u64>(), profile in profiles()) {
         let drawn = question("3.9", profile).plan(seed).0.scenario;
         let minimum = |settings: &trial::scenario::words::Table<trial::scenario::words::Setting>| {
             settings.get("min.insync.replicas").map_or(1, |value| value.0.parse().expect("a number"))
@@ -79,7 +79,7 @@ proptest! {
     }
 }
 
-/// The moments at which steps are carried out, one for each, and the moment when they are over.
+/// Returns the start time of each step, and the time at which the last step ends.
 fn moments(steps: &[Step]) -> (Vec<u64>, u64) {
     let mut now = 0;
     let mut moments = Vec::new();
@@ -92,13 +92,13 @@ fn moments(steps: &[Step]) -> (Vec<u64>, u64) {
     (moments, now)
 }
 
-/// Whether there is such a step, also among those of triggers.
+/// Whether any step matches `is`, including the steps inside triggers.
 fn has_step(steps: &[Step], is: &dyn Fn(&Step) -> bool) -> bool {
     steps.iter().any(|step| is(step) || matches!(step, Step::When(when) if has_step(&when.steps, is)))
 }
 
 #[test]
-fn faults_stop_before_the_end_begins() {
+fn faults_stop_before_the_recovery_phase() {
     let (mut triggers, mut late) = (0, 0);
     for seed in 0..300 {
         for profile in with_zookeeper() {
@@ -123,7 +123,7 @@ fn faults_stop_before_the_end_begins() {
             for (step, at) in faults.iter().zip(moments) {
                 let Step::When(when) = step else { continue };
                 triggers += 1;
-                let within = when.within.expect("whoever waits for a condition does not wait for ever").0.0;
+                let within = when.within.expect("a trigger has a time limit").0.0;
                 let after = when.after.map_or(0, |after| after.0.0);
                 late += u64::from(after > 0);
                 if when.steps.iter().any(|step| !ends(step)) {
@@ -131,17 +131,17 @@ fn faults_stop_before_the_end_begins() {
                 }
                 for step in when.steps.iter().filter(|step| !ends(step)) {
                     let Step::When(inner) = step else { continue };
-                    let within = within + inner.within.expect("nor does what it sets off").0.0;
+                    let within = within + inner.within.expect("a nested trigger has a time limit").0.0;
                     assert!(at + within + after <= over, "{profile} {seed}: {when:?}");
                 }
             }
         }
     }
-    assert!(triggers > 2_000 && late > 1_000, "{triggers} triggers, {late} of them late");
+    assert!(triggers > 2_000 && late > 1_000, "{triggers} triggers, {late} of them with a delay");
 }
 
 #[test]
-fn most_runs_have_leaders_that_change_and_messages_that_are_late() {
+fn most_election_plans_have_leader_changes_and_delayed_messages() {
     let has = |seed: u64, family: Family| {
         let drawn = question("2.8.1", Profile::Elections).plan(seed).0;
         drawn.kinds.iter().any(|kind| kind.family() == family)
@@ -151,7 +151,7 @@ fn most_runs_have_leaders_that_change_and_messages_that_are_late() {
 }
 
 #[test]
-fn even_where_a_profile_goes_beyond_most_runs_do_not() {
+fn the_durability_profile_has_plans_with_and_without_damaged_machines() {
     let of = |seed| damaged(&question("3.9", Profile::Durability).plan(seed).0.scenario).len();
     let counts: Vec<usize> = (0..300).map(of).collect();
     assert!(counts.iter().filter(|count| **count == 0).count() > 50, "{counts:?}");
@@ -159,9 +159,9 @@ fn even_where_a_profile_goes_beyond_most_runs_do_not() {
 }
 
 #[test]
-fn plans_are_drawn_alike_everywhere() {
-    // Changes with how plans are drawn, and then the former way is kept for the lines that were printed: `plan_of_its_time`. The
-    // first lines knew nothing of phases.
+fn generated_plans_have_their_recorded_hashes() {
+    // These hashes change when plan generation changes. The earlier generator must then be kept for replay lines that
+    // were already printed: see `plan_of_its_time`. The first replay lines had no phases.
     let hash = |profile, seed| {
         let era = Era::parse("2.8.1").expect("a release");
         let drawn = plan::draw(&era, &[], profile, seed).scenario;
@@ -183,7 +183,7 @@ const KNOWN: [&str; 7] = [
 ];
 
 #[test]
-fn a_line_from_before_plans_had_transforms_names_its_own_plan() {
+fn a_replay_line_from_before_transforms_gets_its_original_plan() {
     for wanted in ["9d25b281be151209", "7bf78ee92a771a73"] {
         let words = format!("era=2.8.1 profile=transactions seed=4 plan={wanted}");
         let asked = line::read(&words.split(' ').map(str::to_owned).collect::<Vec<_>>()).expect("a line");
@@ -192,27 +192,31 @@ fn a_line_from_before_plans_had_transforms_names_its_own_plan() {
 }
 
 #[test]
-fn the_failure_that_the_manual_follows_is_one() {
+fn the_replay_line_in_the_manual_still_fails() {
     let page = include_str!("../../../docs/exploring.md");
-    let printed = page.lines().find(|line| line.starts_with("trial replay ")).expect("it shows a line");
+    let printed =
+        page.lines().find(|line| line.starts_with("trial replay ")).expect("the manual has a replay line");
     let asked = line::read(&[printed.to_owned()]).expect("a line");
     assert_eq!(asked.plan, Some(plan::hash(&asked.plan_of_its_time().0.scenario)));
-    assert!(asked.question.trial(asked.seed).fails(), "write the first four sections anew: {printed}");
+    assert!(
+        asked.question.trial(asked.seed).fails(),
+        "the trial passes; update the manual's example: {printed}"
+    );
 }
 
 #[test]
 fn rare_failures_of_the_newest_release_have_their_causes() {
     let question = question("4.4.0", Profile::Everything);
-    // Near the last one a controller reads on in a history whose batches end elsewhere.
+    // Near the last seed, a controller continues to read a metadata log whose batches end at different offsets.
     for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
-        let failure = question.attributed_trial(seed).failure.expect("it fails");
-        let causes = format!("{:?}", failure.attribution.expect("it was asked for"));
+        let failure = question.attributed_trial(seed).failure.expect("the run fails");
+        let causes = format!("{:?}", failure.attribution.expect("an attribution was requested"));
         assert!(causes.contains(cause), "seed {seed}: {causes}");
     }
 }
 
 #[test]
-fn what_was_carried_out_runs_again_to_the_same_hash() {
+fn a_failing_trial_replays_to_the_same_hash() {
     let mut failing = 0;
     for (era, profile) in [("2.8.0", Profile::Elections), ("0.10.2", Profile::Everything)] {
         let question = question(era, profile);
@@ -234,26 +238,26 @@ fn what_was_carried_out_runs_again_to_the_same_hash() {
 }
 
 #[test]
-fn a_known_flaw_is_found_and_its_cure_holds() {
-    // KAFKA-13141: 2.8.0 counts a fetch that was told that the logs differ.
+fn a_known_bug_is_found_and_the_release_with_its_fix_holds() {
+    // KAFKA-13141: 2.8.0 counts the offset of a fetch even if the response reports a diverging epoch.
     let about =
         |era| Question { properties: vec!["weak-isr".to_owned()], ..question(era, Profile::Elections) };
-    let (flawed, mended) = (about("2.8.0"), about("2.8.1"));
+    let (flawed, fixed) = (about("2.8.0"), about("2.8.1"));
     let found: Vec<u64> = (0..300).filter(|seed| flawed.trial(*seed).fails()).take(2).collect();
     assert!(!found.is_empty(), "300 trials of 2.8.0 find nothing");
-    let fails: Vec<u64> = (0..50).chain(found).filter(|seed| mended.trial(*seed).fails()).collect();
+    let fails: Vec<u64> = (0..50).chain(found).filter(|seed| fixed.trial(*seed).fails()).collect();
     assert!(fails.is_empty(), "2.8.1 fails, too: {fails:?}");
 }
 
 #[test]
-fn a_trial_comes_to_the_same_twice() {
+fn a_trial_gives_the_same_result_twice() {
     for seed in 0..40 {
         twice(&question("3.0.0", Profile::Everything), seed).unwrap_or_else(|mismatch| panic!("{mismatch}"));
     }
 }
 
 #[test]
-fn a_search_sees_all_that_its_profile_has() {
+fn a_search_covers_the_main_events_of_its_profile() {
     let mut summary = Summary::default();
     let question = question("2.8.1", Profile::Everything);
     for seed in 0..80 {
@@ -268,13 +272,13 @@ fn a_search_sees_all_that_its_profile_has() {
 }
 
 #[test]
-fn every_kind_of_fault_of_a_profile_is_drawn() {
+fn every_fault_kind_of_a_profile_is_generated() {
     let without = [("4.4", Profile::Quorum), ("3.9", Profile::Quorum), ("4.4", Profile::Everything)];
     for (era, profile) in with_zookeeper().map(|profile| ("2.8.1", profile)).chain(without) {
         let question = question(era, profile);
         let wanted: BTreeSet<_> = question.kinds().into_iter().collect();
         let mut drawn = BTreeSet::new();
-        // The rarest may take long.
+        // The rarest kinds may need many seeds.
         for seed in 0..1_500 {
             drawn.extend(question.plan(seed).0.kinds);
             if seed > 100 && drawn == wanted {
@@ -286,10 +290,10 @@ fn every_kind_of_fault_of_a_profile_is_drawn() {
 }
 
 #[test]
-fn plans_from_before_controllers_were_touched_are_still_drawn() {
-    // As `trial explore` printed it when it left controllers alone.
+fn plans_from_before_controller_faults_can_still_be_generated() {
+    // A replay line that `trial explore` printed before it generated faults for controllers.
     let line = "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d";
-    let asked = line::read(&[line.to_owned()]).expect("it is a line");
+    let asked = line::read(&[line.to_owned()]).expect("a valid replay line");
     let drawn = asked.plan_of_its_time().0;
     assert!(asked.check_plan(plan::hash(&drawn.scenario)).is_ok());
     assert!(
@@ -299,21 +303,21 @@ fn plans_from_before_controllers_were_touched_are_still_drawn() {
 }
 
 #[test]
-fn plans_from_before_the_metadata_log_was_touched_are_still_drawn() {
+fn plans_from_before_metadata_log_faults_can_still_be_generated() {
     let lines = [(93, "9604dfd34cda5f27"), (105, "8a727c1989681d23"), (126, "977c05979e24bf6f")];
     let mut others = 0;
     for (seed, hash) in lines {
         let line = format!("era=4.4.0 profile=quorum seed={seed} version=0.1.0 plan={hash}");
-        let asked = line::read(&[line]).expect("it is a line");
+        let asked = line::read(&[line]).expect("a valid replay line");
         let drawn = asked.plan_of_its_time().0.scenario;
         assert!(asked.check_plan(plan::hash(&drawn)).is_ok(), "{seed}");
         others += u32::from(drawn != asked.question.plan(seed).0.scenario);
     }
-    assert!(others > 0, "one of them has more in it by now");
+    assert!(others > 0, "the current plan must differ for at least one of these seeds");
 }
 
 #[test]
-fn a_quorum_is_killed_cut_off_and_lost_and_all_comes_to_rest() {
+fn the_quorum_profile_disrupts_the_quorum_and_the_cluster_recovers() {
     let question = question("4.4", Profile::Quorum);
     let mut summary = Summary::default();
     for seed in 1..13 {
@@ -325,24 +329,24 @@ fn a_quorum_is_killed_cut_off_and_lost_and_all_comes_to_rest() {
 }
 
 #[test]
-fn what_is_judged_at_the_end_is_known() {
+fn every_liveness_property_exists() {
     for name in LIVENESS {
         assert!(trial::checkers::PROPERTIES.iter().any(|info| info.name == name), "{name}");
     }
 }
 
-/// What each failing trial fails by, and because of what.
+/// Returns the seed and the attribution of each failing trial.
 fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, String)> {
     let outcomes = seeds.map(|seed| question.attributed_trial(seed));
     let failing = outcomes.filter_map(|outcome| Some((outcome.seed, outcome.failure?)));
     failing
-        .map(|(seed, failure)| (seed, failure.attribution.expect("it was asked for").to_string()))
+        .map(|(seed, failure)| (seed, failure.attribution.expect("an attribution was requested").to_string()))
         .collect()
 }
 
 #[test]
-fn a_failure_is_attributed_to_the_rule_that_mends_it() {
-    // KAFKA-13141 again, by name.
+fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
+    // The attribution must name KAFKA-13141.
     let question = question("2.8.0", Profile::Elections);
     let seeds = (0..600).filter(|seed| question.trial(*seed).fails_by.contains(&"weak-isr")).take(3);
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
@@ -350,14 +354,14 @@ fn a_failure_is_attributed_to_the_rule_that_mends_it() {
         all.len() == 3 && all.iter().all(|(_, text)| text.contains("KAFKA-13141 (diverging-fetch)")),
         "{all:?}"
     );
-    // Nothing is remembered from one trial to the next.
+    // An attribution does not depend on the trials that ran before it.
     for (seed, text) in all.iter().rev() {
         assert_eq!(attributed(&question, *seed..seed + 1), [(*seed, text.clone())]);
     }
 }
 
 #[test]
-fn a_search_says_the_same_however_many_trials_are_side_by_side() {
+fn a_search_has_the_same_output_with_any_number_of_jobs() {
     let found = tempfile::tempdir().expect("a directory");
     let search = |jobs: &str| {
         let output = std::process::Command::new(env!("CARGO_BIN_EXE_trial"))
@@ -366,11 +370,11 @@ fn a_search_says_the_same_however_many_trials_are_side_by_side() {
             ])
             .arg(found.path())
             .output()
-            .expect("it runs");
+            .expect("the run starts");
         assert_eq!(output.status.code(), Some(1));
-        let text = String::from_utf8(output.stdout).expect("it is text");
+        let text = String::from_utf8(output.stdout).expect("the bytes are UTF-8");
         let (failing, summary) = text.trim_end().rsplit_once('\n').expect("some trials fail");
-        let mut summary: serde_json::Value = serde_json::from_str(summary).expect("it is JSON");
+        let mut summary: serde_json::Value = serde_json::from_str(summary).expect("the text is JSON");
         summary["millis"] = 0.into();
         (failing.to_owned(), summary)
     };
@@ -381,32 +385,34 @@ fn a_search_says_the_same_however_many_trials_are_side_by_side() {
 }
 
 #[test]
-fn what_no_release_mends_is_known_by_its_own_counterfactual() {
+fn a_bug_that_no_release_fixes_is_attributed_by_its_counterfactual() {
     let question = question("3.9", Profile::Durability);
     let seeds = (0..300).filter(|seed| question.trial(*seed).fails_by.contains(&"acked-durable")).take(2);
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
     assert!(all.len() == 2 && all.iter().all(|(_, text)| text.ends_with("KIP-966 (page-cache)")), "{all:?}");
-    // So nobody's test need fail for it, unless it is asked to.
+    // A user's test does not fail on such a known bug, unless it calls `fail_on_known_flaws`.
     let (seed, _) = all[0];
     assert!(question.judged_trial(seed).is_only_known());
     let check = trial::explore("durability").era("3.9").from_seed(seed).trials(1).shrink(0);
     let passed = check.try_check().unwrap_or_else(|failed| panic!("{failed}"));
     assert_eq!((passed.failing, passed.causes.len()), (1, 1));
     let found = tempfile::tempdir().expect("a directory");
-    let failed = check.fail_on_known_flaws().found(found.path()).try_check().expect_err("it is asked to");
+    let failed =
+        check.fail_on_known_flaws().found(found.path()).try_check().expect_err("a known bug fails the check");
     assert!(failed.to_string().contains("acked-durable"), "{failed}");
 }
 
 #[test]
-fn what_a_later_release_mends_is_no_known_flaw() {
+fn a_bug_that_a_later_release_fixes_does_not_count_as_known() {
     let question = question("2.8.0", Profile::Elections);
-    let seed =
-        (0..600).find(|seed| question.trial(*seed).fails_by.contains(&"weak-isr")).expect("KAFKA-13141");
+    let seed = (0..600)
+        .find(|seed| question.trial(*seed).fails_by.contains(&"weak-isr"))
+        .expect("a trial hits KAFKA-13141");
     assert!(!question.judged_trial(seed).is_only_known());
 }
 
 #[test]
-fn a_rule_that_is_decided_otherwise_is_found_as_the_cause() {
+fn an_overridden_rule_is_reported_as_the_cause() {
     let mut question = question("3.9", Profile::Elections);
     question.rules = vec![("diverging-fetch".to_owned(), "counts-offset".to_owned())];
     trial::scenario::eras::override_rules(&mut question.era, &question.rules).expect("there is such a rule");
@@ -417,12 +423,12 @@ fn a_rule_that_is_decided_otherwise_is_found_as_the_cause() {
 fn explore(arguments: &[&str], found: &std::path::Path) -> (Option<i32>, String, String) {
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_trial"));
     command.arg("explore").args(arguments).arg("--found").arg(found).env("NO_COLOR", "1");
-    let output = command.output().expect("it runs");
-    let text = |bytes| String::from_utf8(bytes).expect("it is text");
+    let output = command.output().expect("the run starts");
+    let text = |bytes| String::from_utf8(bytes).expect("the bytes are UTF-8");
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-/// The first seed from which a trial of 2.8.0 violates one property, and another one later.
+/// Returns the first seed whose trial of 2.8.0 violates one property and later another, with the two properties.
 fn two_in_turn() -> (u64, [&'static str; 2]) {
     let question = question("2.8.0", Profile::Elections);
     let in_turn = |seed: u64| {
@@ -439,20 +445,20 @@ fn two_in_turn() -> (u64, [&'static str; 2]) {
 }
 
 #[test]
-fn nothing_that_was_found_is_lost_or_overwritten() {
+fn no_failing_trial_is_lost_and_no_file_is_overwritten() {
     let directory = tempfile::tempdir().expect("a directory");
     let (seed, [first, asked]) = two_in_turn();
     let seed_text = seed.to_string();
     let one = ["--era", "2.8.0", "--profile", "elections", "--seed", &seed_text, "--trials", "1"];
     let there = |found: &str| {
         let mut names: Vec<String> = std::fs::read_dir(directory.path().join(found))
-            .expect("it is there")
-            .map(|entry| entry.expect("it can be read").file_name().to_string_lossy().into_owned())
+            .expect("the file exists")
+            .map(|entry| entry.expect("the input can be read").file_name().to_string_lossy().into_owned())
             .collect();
         names.sort();
         names
     };
-    // What there is already stays, and the same is written once.
+    // Existing files are kept, and the same failure is written only once.
     let found = directory.path().join("found");
     let (code, said, errors) = explore(&one, &found);
     assert_eq!(code, Some(1), "{said}{errors}");
@@ -461,34 +467,37 @@ fn nothing_that_was_found_is_lost_or_overwritten() {
     assert_eq!(there("found"), std::slice::from_ref(&name));
     assert_eq!(explore(&one, &found).0, Some(1));
     assert_eq!(there("found"), std::slice::from_ref(&name));
-    std::fs::write(found.join(&name), "mine").expect("it is written");
+    std::fs::write(found.join(&name), "mine").expect("the file is written");
     assert_eq!(explore(&one, &found).0, Some(1));
-    assert_eq!(std::fs::read_to_string(found.join(&name)).expect("it is there"), "mine");
+    assert_eq!(std::fs::read_to_string(found.join(&name)).expect("the file exists"), "mine");
     let second = format!("2.8.0-elections-{seed}-2.json");
     assert_eq!(there("found"), [second.clone(), name.clone()]);
 
-    // A file that cannot be written ends no search, and its line has been printed.
+    // If a file cannot be written, the search continues and still prints the replay line.
     let clash = directory.path().join("clash");
-    std::fs::create_dir_all(clash.join(&name)).expect("a directory in the way");
+    std::fs::create_dir_all(clash.join(&name)).expect("a directory blocks the file name");
     let (code, said, errors) = explore(&[&one[..6], &["--trials", "3"]].concat(), &clash);
     assert_eq!(code, Some(2), "{said}{errors}");
     assert!(said.contains(&format!("trial replay era=2.8.0 profile=elections seed={seed} ")), "{said}");
     assert!(said.contains("\n3 trials, "), "{said}");
-    assert!(errors.contains("cannot be written") && errors.contains("no trial is lost"), "{errors}");
+    assert!(
+        errors.contains("cannot be written") && errors.contains("still reproduce these trials"),
+        "{errors}"
+    );
     let (code, said, errors) = explore(&[&one[..], &["--format", "json"]].concat(), &clash);
     assert!(code == Some(2) && errors.contains("cannot be written"), "{errors}");
     let lines: Vec<serde_json::Value> =
-        said.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+        said.lines().map(|line| serde_json::from_str(line).expect("the text is JSON")).collect();
     assert_eq!(lines[0]["seed"], seed);
     assert_eq!(lines[1]["kinds"][0]["first_seed"], seed);
 
-    // What was asked for is what is told of, though something else came before it.
+    // The report is about the requested property, although another property was violated earlier.
     let (_, said, _) = explore(&[&one[..], &["--property", asked]].concat(), &found);
     let line = said.lines().find(|line| line.starts_with("trial replay")).expect("a line");
     assert!(line.contains(&format!(" property={asked} ")), "{line}");
     let file = there("found").into_iter().find(|name| name.ends_with("-3.json")).expect("a third file");
     let file = found.join(file);
-    let text = std::fs::read_to_string(&file).expect("it is there");
+    let text = std::fs::read_to_string(&file).expect("the file exists");
     let about = &text[..text.find("\"cluster\"").expect("a cluster")];
     assert!(
         about.contains(&format!("Found: {asked} in 2.8.0")) && about.contains(&format!(": {asked}.")),
@@ -496,10 +505,11 @@ fn nothing_that_was_found_is_lost_or_overwritten() {
     );
     let replay = |arguments: &[&str]| {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_trial"));
-        let output = command.arg("replay").args(arguments).env("NO_COLOR", "1").output().expect("it runs");
-        String::from_utf8(output.stdout).expect("it is text")
+        let output =
+            command.arg("replay").args(arguments).env("NO_COLOR", "1").output().expect("the run starts");
+        String::from_utf8(output.stdout).expect("the bytes are UTF-8")
     };
-    // The story ends with what it is about; only then all that is wrong is listed.
+    // The story ends at the violation of its property. The list of all violations follows the story.
     let tells = |said: &str, property: &str| {
         let lists = [first, asked].map(|property| said.find(&format!("\n{property} at ")));
         let story = &said[..lists.into_iter().flatten().min().unwrap_or(said.len())];
@@ -518,7 +528,7 @@ fn nothing_that_was_found_is_lost_or_overwritten() {
 }
 
 #[test]
-fn the_last_seed_is_a_seed() {
+fn the_largest_seed_can_be_explored() {
     let directory = tempfile::tempdir().expect("a directory");
     let (code, said, errors) =
         explore(&["--seed", "18446744073709551615", "--trials", "1"], directory.path());
@@ -527,26 +537,28 @@ fn the_last_seed_is_a_seed() {
 
 #[cfg(unix)]
 #[test]
-fn a_search_that_is_stopped_says_so() {
+fn an_interrupted_search_reports_the_interruption() {
     use std::io::{BufRead, Read};
     use std::process::{Command, Stdio};
-    // Twice, so that nothing fails.
+    // With `--twice`, property violations do not count as failures.
     let mut search = Command::new(env!("CARGO_BIN_EXE_trial"))
         .args(["explore", "--twice", "--trials", "1000000", "--for", "100s", "--jobs", "1"])
         .stdout(Stdio::piped())
         .spawn()
-        .expect("it starts");
-    let mut stdout = std::io::BufReader::new(search.stdout.take().expect("it is piped"));
+        .expect("the command starts");
+    let mut stdout = std::io::BufReader::new(search.stdout.take().expect("the output is piped"));
     let mut said = String::new();
-    stdout.read_line(&mut said).expect("it begins");
-    // To it and to its group, as some tools do: it is one.
+    stdout.read_line(&mut said).expect("the search prints its first line");
+    // Some tools signal both the process and its group. The two signals count as one interruption.
     for _ in 0..2 {
-        let kill =
-            Command::new("kill").args(["-INT", &search.id().to_string()]).status().expect("it is sent");
+        let kill = Command::new("kill")
+            .args(["-INT", &search.id().to_string()])
+            .status()
+            .expect("the signal is sent");
         assert!(kill.success());
     }
-    stdout.read_to_string(&mut said).expect("it ends in order");
-    let code = search.wait().expect("it ends").code();
+    stdout.read_to_string(&mut said).expect("the output can be read to its end");
+    let code = search.wait().expect("the process exits").code();
     assert_eq!(code, Some(130), "{said}");
     assert!(said.contains("stopped by Ctrl-C after ") && said.contains(" of 1000000 trials"), "{said}");
     assert!(said.contains("no mismatch"), "{said}");

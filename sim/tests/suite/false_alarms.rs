@@ -1,5 +1,5 @@
 //! Ordinary use that the checkers must not report: `transform` with slow work, a static member in a new process, and
-//! operator commands that random plans have shown to be misjudged.
+//! operator commands for which random plans have caused false alarms.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;

@@ -1,4 +1,5 @@
-//! Format numbers, the migration of older files, other spellings, and `replay` of a plan whose failure is gone.
+//! Tests format numbers, the migration of older files, alternative spellings, and `replay` of a plan that no longer
+//! fails.
 
 use serde_json::Value;
 use std::path::Path;
@@ -13,10 +14,14 @@ use trial::scenario::write::write;
 /// Runs `trial` in a folder. Returns the exit code, standard output and standard error.
 pub fn trial_in(folder: &Path, arguments: &[&str]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
-    let output =
-        command.args(arguments).current_dir(folder).env("NO_COLOR", "1").output().expect("it starts");
+    let output = command
+        .args(arguments)
+        .current_dir(folder)
+        .env("NO_COLOR", "1")
+        .output()
+        .expect("the command starts");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("output is UTF-8");
-    (output.status.code().expect("it exits"), text(output.stdout), text(output.stderr))
+    (output.status.code().expect("the process has an exit code"), text(output.stdout), text(output.stderr))
 }
 
 fn scenario(text: &str) -> Scenario {
@@ -25,11 +30,12 @@ fn scenario(text: &str) -> Scenario {
 }
 
 fn error(text: &str) -> String {
-    read_text(Source::of("x.json", text), None, &[], &[]).expect_err("the file is refused").to_string()
+    read_text(Source::of("x.json", text), None, &[], &[]).expect_err("the file is rejected").to_string()
 }
 
-/// The answer to a produce request is dropped, and the producer retries without idempotence. In format 2 it retries at once. In format
-/// 1 it waits for `request.timeout.ms`, so `m1` is not acknowledged after one second.
+/// A scenario in which the response to a produce request is dropped, and the producer retries without idempotence. In
+/// format 2 the producer retries at once. In format 1 it waits for `request.timeout.ms`, so `m1` is not acknowledged
+/// after one second.
 fn lost_answer(format: &str, release: &str, after_one_second: &str) -> String {
     format!(
         r#"{{ {format} "title": "t",
@@ -63,7 +69,7 @@ fn the_format_decides_what_drop_means() {
         ] {
             let text = lost_answer(format, release, expected);
             let ready = read_text(Source::of("x.json", &text), None, &[], &[]).expect("the file is valid");
-            let result = run(&ready, first_era(&ready), 0, false).expect("it runs");
+            let result = run(&ready, first_era(&ready), 0, false).expect("the run starts");
             assert_eq!(result.unmet.is_none(), passes, "{text}");
             assert_eq!(ready.warnings().len(), usize::from(is_migrated), "{text}");
             // Writing the scenario gives format 2 with the same meaning.
@@ -79,10 +85,10 @@ fn the_format_decides_what_drop_means() {
 }
 
 #[test]
-fn every_command_migrates_a_file_and_says_so() {
+fn every_command_migrates_an_old_file_and_prints_a_note() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("old.json");
-    std::fs::write(&file, lost_answer("", "", WAITING)).expect("it is written");
+    std::fs::write(&file, lost_answer("", "", WAITING)).expect("the file is written");
     for (call, expected) in [
         ("run old.json", 0),
         ("run old.json --format json", 0),
@@ -118,7 +124,7 @@ fn an_unknown_format_is_one_error() {
 }
 
 #[test]
-fn an_idle_step_is_a_warning_only_if_the_expected_violation_occurs() {
+fn a_step_without_effect_is_a_warning_only_if_the_expected_violation_occurs() {
     let folder = tempfile::tempdir().expect("a folder");
     let idle_in_the_run = r#"{ "hold": { "api": "DeleteRecords" } },"#;
     let idle_before_the_run = r#"{ "delay": { "api": "Produce", "by": "0s" } },"#;
@@ -131,7 +137,7 @@ fn an_idle_step_is_a_warning_only_if_the_expected_violation_occurs() {
             (violation.replace("2.8", "3.9"), false),
         ] {
             let text = lost_answer(r#""format": 2,"#, step, ACKED).replace(violation, &verdicts);
-            std::fs::write(folder.path().join("x.json"), &text).expect("it is written");
+            std::fs::write(folder.path().join("x.json"), &text).expect("the file is written");
             let (code, _, errors) = trial_in(folder.path(), &["run", "x.json"]);
             assert_eq!(code, if is_warning { 0 } else { code_if_refused }, "{text}\n{errors}");
             assert_eq!(errors.contains("warning: x.json:6:"), is_warning, "{text}\n{errors}");
@@ -140,7 +146,7 @@ fn an_idle_step_is_a_warning_only_if_the_expected_violation_occurs() {
 }
 
 #[test]
-fn spans_are_read_as_people_write_them() {
+fn durations_are_parsed_in_common_notations() {
     for (text, millis) in [
         ("1.5s", 1500),
         ("90 s", 90_000),
@@ -183,7 +189,7 @@ fn other_spellings_give_the_same_scenario() {
 }
 
 #[test]
-fn every_number_and_boolean_of_every_scenario_may_stand_in_quotes() {
+fn every_number_and_boolean_of_every_scenario_may_be_quoted() {
     fn quote(value: &mut Value) {
         match value {
             Value::Number(_) | Value::Bool(_) => *value = value.to_string().into(),
@@ -213,7 +219,7 @@ fn errors_keep_their_position_after_comments_and_quoted_numbers() {
         (r#"{ "Kill": "broker-7" }"#, "x.json:4:19: there is no broker `broker-7`"),
         (r#"{ "hold": { "count": "two" } }"#, "x.json:4:30: invalid type: string \"two\""),
         (r#"{ "say": "x" } /* open"#, "x.json:4:24: this comment is never closed"),
-        (r#"{ "say": "x" },"#, "x.json:4:24: this is not JSON: there is a comma too many"),
+        (r#"{ "say": "x" },"#, "x.json:4:24: invalid JSON: there is an extra comma"),
         (r#"{ "commit_transaction": "producer-1" }"#, "did you mean `commit`?"),
         (r#"{ "beginTransaction": "producer-1" }"#, "did you mean `begin`?"),
     ] {
@@ -224,9 +230,10 @@ fn errors_keep_their_position_after_comments_and_quoted_numbers() {
 }
 
 #[test]
-fn replay_says_when_a_recorded_failure_is_gone() {
+fn replay_reports_that_a_recorded_failure_does_not_reproduce() {
     let folder = tempfile::tempdir().expect("a folder");
-    // Seed 0 has no jitter, so m1 is acknowledged before the reset. With jitter the reset can cause a retry and a duplicate.
+    // Seed 0 has no jitter, so m1 is acknowledged before the reset. With jitter the reset can cause a retry and a
+    // duplicate.
     let text = r#"{ "title": "t", "may_miss": true,
       "cluster": { "brokers": 3, "controller_at": "broker-2", "network": { "jitter": "200ms" },
         "topics": { "t": { "assignment": [[0, 1]] } } },
@@ -236,7 +243,7 @@ fn replay_says_when_a_recorded_failure_is_gone() {
         { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "200ms" },
         { "reset": { "between": ["producer-1", "broker-0"] } }, { "run_for": "10s" } ],
       "verdicts": { "2.8": { "violates": ["exactly-once-append"] } } }"#;
-    std::fs::write(folder.path().join("x.json"), text).expect("it is written");
+    std::fs::write(folder.path().join("x.json"), text).expect("the file is written");
     let (code, said, _) = trial_in(folder.path(), &["replay", "x.json"]);
     assert!(code == 1 && said.contains("no longer fails"), "{said}");
     let again = said
@@ -245,13 +252,13 @@ fn replay_says_when_a_recorded_failure_is_gone() {
         .expect("another seed fails");
     let (code, said, _) = trial_in(folder.path(), &again.split(' ').collect::<Vec<_>>());
     assert!(
-        code == 1 && said.contains("VIOLATES exactly-once-append") && !said.contains("no longer"),
+        code == 1 && said.contains("VIOLATES exactly-once-append") && !said.contains("no longer fails"),
         "{said}"
     );
 
     let line = ["replay", "era=3.9.2", "profile=elections", "seed=1"];
     let (code, said, _) = trial_in(folder.path(), &line);
-    assert!(code == 0 && !said.contains("no longer"), "{said}");
+    assert!(code == 0 && !said.contains("no longer fails"), "{said}");
     let (code, said, _) = trial_in(folder.path(), &[&line[..], &["fails=log-matching"]].concat());
     assert!(code == 1 && said.contains("log-matching.") && said.contains("No seed from 1 to 100"), "{said}");
 }

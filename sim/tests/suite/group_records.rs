@@ -1,4 +1,5 @@
-//! What groups write in bytes, against Kafka's own: records of `__consumer_offsets`, and what members say to each other.
+//! Compares the bytes that groups write with those of real Kafka: the records of `__consumer_offsets`, and the
+//! subscriptions and assignments of the consumer protocol.
 
 use crate::vectors;
 use bytes::Bytes;
@@ -14,7 +15,8 @@ fn hex(text: &str) -> Bytes {
     (0..text.len()).step_by(2).map(digit).collect()
 }
 
-/// Key and value of every record in the log of a real coordinator, of one classic group and one of KIP-848.
+/// Returns the key and value of every record in a real coordinator's log, which has one classic group and one KIP-848
+/// group.
 fn recorded() -> Vec<(Bytes, Option<Bytes>)> {
     let path = "vectors/log-dir/__consumer_offsets/__consumer_offsets-0/00000000000000000000.log";
     let path = format!("{}/{path}", env!("CARGO_MANIFEST_DIR"));
@@ -34,28 +36,28 @@ fn recorded() -> Vec<(Bytes, Option<Bytes>)> {
 }
 
 #[test]
-fn a_real_coordinators_records_read_and_write_the_same() {
+fn a_real_coordinators_records_round_trip() {
     let (mut groups, mut offsets, mut unknown) = (Vec::new(), Vec::new(), 0);
     for (bytes, value) in recorded() {
         let key = Key::read(&bytes).expect("a key");
         match (&key, value) {
             (Key::Group { group }, Some(value)) => {
                 let read = GroupMetadataValue::read(&value).expect("a group");
-                assert_eq!(read.write_version(3), value, "the same bytes");
+                assert_eq!(read.write_version(3), value, "encoding must give the original bytes");
                 assert_eq!(read.write(&Era::parse("3.9.0").expect("a release")), value);
                 let member = read.members.first().map(|member| (&*member.client, member.session_timeout));
                 groups.push(json!([**group, read.generation, read.protocol.as_deref(), member]));
             }
             (Key::Offset { group, partition }, Some(value)) => {
-                let read = OffsetAndMetadata::read(&value).expect("what was committed");
+                let read = OffsetAndMetadata::read(&value).expect("a committed offset");
                 offsets.push(json!([
                     **group,
                     partition.to_string(),
                     read.offset.0,
                     read.leader_epoch.map(|e| e.0)
                 ]));
-                // Version 4 is newer than this ladder writes; the other fields are those of 3.
-                let older = OffsetAndMetadata::read(&read.write_version(3)).expect("what was committed");
+                // Version 4 is newer than any that the simulator writes. Its other fields are those of version 3.
+                let older = OffsetAndMetadata::read(&read.write_version(3)).expect("a committed offset");
                 assert_eq!(older, read);
             }
             (Key::Unknown { .. }, _) => {
@@ -64,7 +66,7 @@ fn a_real_coordinators_records_read_and_write_the_same() {
             }
             (_, None) => {}
         }
-        assert_eq!(key.write(), bytes, "the same bytes");
+        assert_eq!(key.write(), bytes, "encoding must give the original bytes");
     }
     assert_eq!(
         json!(groups),
@@ -78,7 +80,7 @@ fn a_real_coordinators_records_read_and_write_the_same() {
         json!(offsets),
         json!([["classic-group", "sparse-index-0", 90, 0], ["consumer-group", "sparse-index-0", 90, 0]])
     );
-    assert!(unknown > 5, "records of KIP-848, which this ladder does not know: {unknown}");
+    assert!(unknown > 5, "too few KIP-848 records, which the simulator does not decode: {unknown}");
 }
 
 fn samples(api: &str) -> Vec<Value> {
@@ -89,7 +91,7 @@ fn samples(api: &str) -> Vec<Value> {
     found
 }
 
-/// Releases that write version 0, 1 and 3.
+/// Returns a release that writes this version of the consumer protocol (0, 1 or 3).
 fn era_of(version: i64) -> Option<Era> {
     let release = match version {
         0 => "2.3.1",
@@ -113,7 +115,7 @@ fn partitions(value: &Value) -> Vec<TopicPartition> {
 }
 
 #[test]
-fn subscriptions_are_kafkas_bytes() {
+fn subscriptions_are_encoded_as_in_kafka() {
     let newest = Era::parse("3.9.0").expect("a release");
     for sample in samples("ConsumerProtocolSubscription") {
         let (bytes, told) = (hex(sample["body"].as_str().expect("hex")), &sample["body_json"]);
@@ -122,11 +124,11 @@ fn subscriptions_are_kafkas_bytes() {
         assert_eq!(json!(topics), told["topics"]);
         assert_eq!(read.user_data.is_some(), told["userData"].is_string(), "{sample}");
         assert_eq!(read.owned, partitions(&told["ownedPartitions"]));
-        // A negative generation is none.
+        // A negative generation means that there is no generation.
         let generation = told["generationId"].as_i64().filter(|generation| *generation >= 0);
         assert_eq!(read.generation.map(i64::from), generation);
         assert_eq!(read.rack.as_deref(), told["rackId"].as_str());
-        // Written again it is the same, where names and numbers stand in the order in which a member sorts them.
+        // Encoding gives the original bytes if the sample's topics and partitions are sorted, as a member sorts them.
         let mut sorted = (read.topics.clone(), read.owned.clone());
         sorted.0.sort_unstable();
         sorted.1.sort_unstable();
@@ -138,12 +140,12 @@ fn subscriptions_are_kafkas_bytes() {
 }
 
 #[test]
-fn assignments_are_kafkas_bytes() {
+fn assignments_are_encoded_as_in_kafka() {
     for sample in samples("ConsumerProtocolAssignment") {
         let (bytes, told) = (hex(sample["body"].as_str().expect("hex")), &sample["body_json"]);
         let read = protocol::read_assignment(&bytes).expect("an assignment");
         assert_eq!(read, partitions(&told["assignedPartitions"]));
-        // Ours has no bytes of the assignor's own: up to there they are the same.
+        // The simulator writes no assignor user data, so only the bytes before that field are compared.
         let version = sample["version"].as_i64().expect("a version") as i16;
         let written = protocol::write_assignment(&read, version, &Era::parse("3.9.0").expect("a release"));
         if !read.is_empty() {

@@ -1,4 +1,4 @@
-//! The kernel: wakes, inboxes, CPU time, busy loops, commands, clocks, lives.
+//! Tests the simulation kernel: wake-ups, inboxes, CPU time, busy loops, commands, clocks and incarnations.
 
 use crate::probe::*;
 use kafka::command::Command;
@@ -14,7 +14,7 @@ fn told_at(world: &mut World, at: u64, node: u16, words: &str) {
 }
 
 #[test]
-fn a_wake_comes_at_its_deadline_and_once() {
+fn a_node_is_woken_once_at_its_deadline() {
     let mut world = world(2, 0);
     order(&mut world, 1, "alarm 5000");
     pass(&mut world, 4_800);
@@ -24,7 +24,7 @@ fn a_wake_comes_at_its_deadline_and_once() {
 }
 
 #[test]
-fn a_deadline_that_moves_leaves_nothing_behind() {
+fn a_moved_deadline_leaves_no_stale_event() {
     let mut world = world(2, 0);
     let before = world.events();
     for at in [90_000, 50_000, 70_000, 60_000] {
@@ -32,15 +32,15 @@ fn a_deadline_that_moves_leaves_nothing_behind() {
     }
     order(&mut world, 0, "alarm 5000");
     order(&mut world, 0, "clear");
-    assert_eq!(world.pending(), 0, "deadlines do not stand in the queue");
+    assert_eq!(world.pending(), 0, "deadlines must not be in the event queue");
     pass(&mut world, 200_000);
     assert_eq!((probe(&world, 1).wakes, when(&world, 1, "wake")), (1, 60_000));
-    assert_eq!(probe(&world, 0).wakes, 0, "a deadline that was withdrawn wakes nobody");
+    assert_eq!(probe(&world, 0).wakes, 0, "a cleared deadline must not wake the node");
     assert_eq!(world.events() - before, 2 + 6 + 1, "two starts, six commands, one wake");
 }
 
 #[test]
-fn a_deadline_that_is_past_is_due_at_once_after_the_step() {
+fn a_deadline_in_the_past_fires_right_after_the_step() {
     let mut world = world(2, 0);
     pass(&mut world, 1000);
     order(&mut world, 1, "alarm 3");
@@ -48,7 +48,7 @@ fn a_deadline_that_is_past_is_due_at_once_after_the_step() {
 }
 
 #[test]
-fn a_busy_node_takes_arrivals_in_order_when_it_is_free_and_each_is_one_event() {
+fn a_busy_node_processes_arrivals_in_order_as_one_event_each() {
     let mut world = world(3, 0);
     tell(&mut world, 1, "connect 2 data");
     tell(&mut world, 0, "connect 2 data");
@@ -70,7 +70,7 @@ fn a_busy_node_takes_arrivals_in_order_when_it_is_free_and_each_is_one_event() {
 }
 
 #[test]
-fn a_paused_node_does_nothing_and_works_off_its_inbox_when_it_goes_on() {
+fn a_paused_node_processes_its_inbox_only_when_it_resumes() {
     let mut world = world(3, 0);
     tell(&mut world, 1, "connect 2 data");
     pass(&mut world, 10_000);
@@ -82,13 +82,17 @@ fn a_paused_node_does_nothing_and_works_off_its_inbox_when_it_goes_on() {
     order(&mut world, 1, "connect 2 1");
     pass(&mut world, 100_000);
     assert!(log(&world, 2).is_empty());
-    assert_eq!(log(&world, 1).last(), Some(&"connected 2 1"), "its machine still accepts connections");
+    assert_eq!(
+        log(&world, 1).last(),
+        Some(&"connected 2 1"),
+        "a paused node's machine still accepts connections"
+    );
     world.resume(NodeId(2));
     let resumed = world.now().0;
     pass(&mut world, 5_000);
     assert_eq!(log(&world, 2), ["request a from 1", "wake", "request b from 1"]);
     assert_eq!(when(&world, 2, "request a from 1"), resumed);
-    assert_eq!(when(&world, 2, "wake"), resumed + 10, "b had to wait for the answer to a");
+    assert_eq!(when(&world, 2, "wake"), resumed + 10, "the wake-up follows the processing of request a");
     world.pause(NodeId(2));
     world.kill(NodeId(2));
     assert_eq!(world.nodes.slot(NodeId(2)).status, Status::Down, "a paused process can be killed");
@@ -111,41 +115,41 @@ fn a_wake_that_is_always_due_and_an_inbox_that_is_never_empty_share_the_cpu() {
 }
 
 #[test]
-fn turns_of_a_busy_loop_that_change_nothing_are_taken_together_up_to_the_next_event() {
+fn idle_iterations_of_a_busy_loop_are_merged_up_to_the_next_event() {
     let mut world = world(2, 0);
     order(&mut world, 1, "spin 10000000");
     let (events, cpu, at) = (world.events(), world.cpu_time(ONE), world.now().0);
     pass(&mut world, 5_000_000);
     let taken = world.cpu_time(ONE).0 - cpu.0;
-    assert!((4_990_000..=5_010_000).contains(&taken), "it used all of its CPU: {taken}");
+    assert!((4_990_000..=5_010_000).contains(&taken), "the node must use all of its CPU time: {taken}");
     let counted = world.events() - events;
     assert!((4_000..6_000).contains(&counted), "about one event per millisecond: {counted}");
-    // From outside: the turn that runs ends first, and it is 10 µs long.
+    // A command interrupts the loop after the current iteration, which takes 10 µs.
     let asked = world.now().0 + 123;
     told_at(&mut world, asked, 1, "draw");
     pass(&mut world, 10_000);
     assert_eq!(probe(&world, 1).drawn.len(), 1);
-    // The loop ends by itself at the time it waits for, at most a millisecond late.
+    // The loop ends by itself at its end time, at most a millisecond late.
     pass(&mut world, 10_000_000 - at);
     let (wakes, events) = (probe(&world, 1).wakes, world.events());
     pass(&mut world, 5_000_000);
     assert_eq!((probe(&world, 1).wakes, world.events()), (wakes, events));
-    assert_eq!(world.step(Time::NEVER), None, "nothing will ever happen again");
+    assert_eq!(world.step(Time::NEVER), None, "no event remains");
     assert_eq!(world.next_at(), None);
 }
 
 #[test]
-fn a_busy_loop_is_interrupted_at_the_end_of_its_turn() {
+fn a_busy_loop_is_interrupted_at_the_end_of_an_iteration() {
     let mut world = world(2, 0);
     order(&mut world, 1, "spin 10000000");
-    // Given by hand, so that the loop could not know when it would come.
+    // The commands are not scheduled in advance, so the kernel cannot know when they arrive.
     let mut late = Vec::new();
     for wait in [137, 1, 999, 500] {
         pass(&mut world, wait);
         let asked = world.now().0;
         tell(&mut world, 1, "draw");
         while probe(&world, 1).drawn.len() == late.len() {
-            world.step(Time::NEVER).expect("the command is still to come");
+            world.step(Time::NEVER).expect("the command is pending");
         }
         late.push(world.now().0 - asked);
     }
@@ -153,7 +157,7 @@ fn a_busy_loop_is_interrupted_at_the_end_of_its_turn() {
 }
 
 #[test]
-fn commands_given_ahead_come_at_their_time_in_order() {
+fn scheduled_commands_run_at_their_time_and_in_order() {
     let mut world = world(2, 0);
     for (at, words) in [(9_000, "alarm 9500"), (3_000, "alarm 3500"), (3_000, "alarm 3700")] {
         told_at(&mut world, at, 1, words);
@@ -163,18 +167,18 @@ fn commands_given_ahead_come_at_their_time_in_order() {
     assert_eq!(wakes, [3_700, 9_500], "the second command at 3 ms replaced the first one's alarm");
     told_at(&mut world, 5, 1, "draw");
     pass(&mut world, 10);
-    assert_eq!(probe(&world, 1).drawn.len(), 1, "a time that is past means now");
+    assert_eq!(probe(&world, 1).drawn.len(), 1, "a command scheduled in the past runs at once");
 }
 
 #[test]
-fn memory_ends_with_a_life_and_commands_to_the_dead_are_lost() {
+fn a_killed_node_loses_its_memory_and_the_commands_sent_to_it() {
     let mut world = world(2, 0);
     order(&mut world, 1, "alarm 50000");
     world.kill(ONE);
     order(&mut world, 1, "alarm 60000");
     pass(&mut world, 100_000);
     assert_eq!(world.nodes.slot(ONE).life, 1);
-    assert!(probe(&world, 1).log.is_empty(), "of a process that is down nothing is left");
+    assert!(probe(&world, 1).log.is_empty(), "a killed process keeps no state");
     world.restart(ONE);
     world.restart(ONE);
     pass(&mut world, 100_000);
@@ -192,15 +196,15 @@ fn disk_calls_take_cpu_time_and_a_killed_process_leaves_its_page_cache() {
     tell(&mut world, 1, "flush");
     tell(&mut world, 1, "draw");
     while probe(&world, 1).drawn.is_empty() {
-        world.step(Time::NEVER).expect("a command is still to come");
+        world.step(Time::NEVER).expect("a command is pending");
     }
     let cost = world.now().0 - before;
-    assert!((520..600).contains(&cost), "two steps, names, and a flush of 500 µs: {cost}");
+    assert!((520..600).contains(&cost), "two steps, file name operations, and a flush of 500 µs: {cost}");
     order(&mut world, 1, "write");
     world.kill(ONE);
     assert_eq!(world.disk(ONE).read_path("/file").as_deref(), Some(&b"xx"[..]));
     world.power_off(ONE, Survives::Nothing);
-    assert_eq!(world.disk(ONE).read_path("/file").as_deref(), Some(&b"x"[..]), "what was flushed");
+    assert_eq!(world.disk(ONE).read_path("/file").as_deref(), Some(&b"x"[..]), "only flushed data survives");
     world.restart(ONE);
     order(&mut world, 1, "write");
     let mut histories = Vec::new();
@@ -211,13 +215,16 @@ fn disk_calls_take_cpu_time_and_a_killed_process_leaves_its_page_cache() {
         fork.power_off(ONE, Survives::SomePrefix);
         histories.push(fork.disk(ONE).read_path("/file"));
     }
-    assert!(histories.iter().all(|history| *history == histories[0]), "drawn by seed, node and life alone");
+    assert!(
+        histories.iter().all(|history| *history == histories[0]),
+        "depends only on the seed, node and incarnation"
+    );
     assert!(world.disk_fault(ONE, DiskFault::Wipe));
     assert_eq!(world.disk(ONE).read_path("/file"), None);
 }
 
 #[test]
-fn a_nodes_draws_depend_on_its_life_and_on_how_many_it_made() {
+fn a_nodes_random_numbers_depend_only_on_its_incarnation_and_their_count() {
     let draws = |world: &mut World, node: u16, count: usize| -> Vec<u64> {
         (0..count).for_each(|_| order(world, node, "draw"));
         probe(world, node).drawn.clone()
@@ -228,7 +235,7 @@ fn a_nodes_draws_depend_on_its_life_and_on_how_many_it_made() {
     let first = draws(&mut world, 1, 3);
     draws(&mut other, 2, 5);
     pass(&mut other, 1000);
-    assert_eq!(draws(&mut other, 1, 3), first, "not on the time, nor on what others draw");
+    assert_eq!(draws(&mut other, 1, 3), first, "independent of the time and of other nodes");
     world.kill(ONE);
     world.restart(ONE);
     let second = draws(&mut world, 1, 3);

@@ -1,4 +1,4 @@
-//! Trial from somebody's tests: what a check says, writes and refuses.
+//! Tests Trial as a library in a user's tests: what a check reports, which files it writes, and which input it rejects.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,47 +10,48 @@ fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name)
 }
 
-/// A release in which some trials fail, and shrinking that is soon over.
+/// Returns a check of a release in which some trials fail, with a small shrinking budget.
 fn old() -> ExploreCheck {
     trial::explore("elections").era("0.10.2").property("candidate-completeness").shrink(30)
 }
 
 #[test]
-fn a_failing_check_says_all_there_is_to_know() {
+fn a_failing_check_reports_its_replay_line_story_and_files() {
     let found = tempfile::tempdir().expect("a directory");
     let failed = old().found(found.path()).try_check().expect_err("a hundred trials find it");
     let message = failed.to_string();
     let Failed::Run(finding) = failed else { panic!("{message}") };
     assert!(finding.line.starts_with("trial replay era=0.10.2.2 profile=elections seed="), "{message}");
     let seed = format!("TRIAL_SEED={}", finding.seed);
-    for part in [&finding.line, "the last moments, shrunk:", &seed, "written to", "VIOLATED"] {
+    for part in [&finding.line, "the last events, from the shrunk scenario:", &seed, "written to", "VIOLATED"]
+    {
         assert!(message.contains(part), "{part} is missing in:\n{message}");
     }
-    assert!(message.lines().count() < 70, "short enough to be read:\n{message}");
-    assert_eq!(finding.files.len(), 2, "as it was found, and shrunk: {:?}", finding.files);
+    assert!(message.lines().count() < 70, "the message is too long:\n{message}");
+    assert_eq!(finding.files.len(), 2, "the original and the shrunk scenario: {:?}", finding.files);
     let ready = parse::read(&finding.files[0], None, &[]).expect("a scenario");
-    let again = run(&ready, first_era(&ready), seed_of(&ready, None), false).expect("it runs");
-    assert_eq!(again.hash, finding.hash, "the file is the trial");
-    let shrunk = finding.shrunk.expect("it was shrunk");
+    let again = run(&ready, first_era(&ready), seed_of(&ready, None), false).expect("the run starts");
+    assert_eq!(again.hash, finding.hash, "the file must reproduce the trial");
+    let shrunk = finding.shrunk.expect("the scenario was shrunk");
     assert!(shrunk.scenario.steps.len() < finding.scenario.steps.len());
-    parse::read(&finding.files[1], None, &[]).expect("a scenario, too");
+    parse::read(&finding.files[1], None, &[]).expect("the shrunk file is a scenario");
 }
 
 #[test]
-fn run_counts_what_fails_and_writes_nothing() {
-    let report = old().trials(40).run().expect("all of it is known");
+fn run_counts_failing_trials_and_writes_nothing() {
+    let report = old().trials(40).run().expect("the check is valid");
     assert_eq!(report.summary.trials, 40);
     assert!(!report.failing.is_empty() && report.failing.len() as u64 == report.summary.failing);
     let first = report.failing[0].seed;
-    let from_there = old().from_seed(first).trials(1).run().expect("all of it is known");
+    let from_there = old().from_seed(first).trials(1).run().expect("the check is valid");
     assert_eq!(from_there.failing[0].hash, report.failing[0].hash);
-    // The same trials as those of the command.
-    let from_one = old().from_seed(1).trials(40).run().expect("all of it is known");
+    // By default the trials start at seed 1, like those of `trial explore`.
+    let from_one = old().from_seed(1).trials(40).run().expect("the check is valid");
     assert_eq!(from_one.summary.hash, report.summary.hash);
 }
 
 #[test]
-fn a_scenario_is_held_to_its_verdicts_or_to_what_the_caller_demands() {
+fn a_scenario_is_checked_against_its_verdicts_or_the_callers_expectation() {
     let file = scenario("truncation/high-watermark.json");
     let found = tempfile::tempdir().expect("a directory");
     trial::scenario(&file).seeds(0..2).check();
@@ -63,9 +64,9 @@ fn a_scenario_is_held_to_its_verdicts_or_to_what_the_caller_demands() {
 }
 
 #[test]
-fn bad_input_is_one_error_that_names_the_place() {
+fn bad_input_is_one_error_with_the_callers_location() {
     let check = |asked: ExploreCheck, expected: &str| {
-        let failed = asked.trials(1).try_check().expect_err("it cannot be asked");
+        let failed = asked.trials(1).try_check().expect_err("the input is invalid");
         assert!(matches!(failed, Failed::BadInput(_)));
         let said = failed.to_string();
         assert!(said.contains(expected) && said.contains("tests/suite/library.rs:"), "{said}");
@@ -75,22 +76,22 @@ fn bad_input_is_one_error_that_names_the_place() {
     check(trial::explore("network").rule("truncatoin", "on-fetch"), "there is no rule `truncatoin`");
     check(trial::explore("network").property("acked-durably"), "did you mean `acked-durable`?");
     let twice = trial::explore("network").rule("truncation", "on-fetch").rule("truncation", "to-epoch-end");
-    check(twice, "rule `truncation` is decided twice: `on-fetch` and `to-epoch-end`");
+    check(twice, "rule `truncation` is set twice: `on-fetch` and `to-epoch-end`");
     let none = trial::explore("network").trials(0).try_check().expect_err("nothing would be checked");
-    assert!(none.to_string().contains("no 0 trials"), "{none}");
+    assert!(none.to_string().contains("0 trials starting at seed 1 is not a valid range"), "{none}");
     for (asked, expected) in [
         (trial::scenario("no/such.json"), "no/such.json"),
         (trial::scenario(scenario("truncation/high-watermark.json")).era("9.9"), "9.9"),
         (trial::scenario(scenario("truncation/high-watermark.json")).set("acsk", "1"), "acsk"),
     ] {
-        let said = asked.try_check().expect_err("it cannot be asked").to_string();
+        let said = asked.try_check().expect_err("the input is invalid").to_string();
         assert!(said.contains(expected) && said.contains("tests/suite/library.rs:"), "{said}");
     }
 }
 
-/// Run by another test, in a process of its own, with the environment set.
+/// Run by `environment_variables_select_the_seeds` in a separate process, with the environment variables set.
 #[test]
-#[ignore = "is run by another test"]
+#[ignore = "run by another test"]
 fn in_an_environment() {
     let report = old().trials(7).run();
     match report {
@@ -100,13 +101,13 @@ fn in_an_environment() {
 }
 
 #[test]
-fn the_environment_says_which_seeds() {
+fn environment_variables_select_the_seeds() {
     let said = |variable: &str, value: &str| {
-        let itself = std::env::current_exe().expect("this test");
+        let itself = std::env::current_exe().expect("the path of the test executable");
         let mut child = Command::new(itself);
         child.args(["--exact", "library::in_an_environment", "--ignored", "--nocapture"]);
         let output = child.env_remove("TRIAL_SEED").env_remove("TRIAL_SEEDS").env(variable, value).output();
-        String::from_utf8(output.expect("it runs").stdout).expect("text")
+        String::from_utf8(output.expect("the run starts").stdout).expect("text")
     };
     assert!(said("NOTHING", "").contains("trials: 7"));
     assert!(said("TRIAL_SEED", "3").contains("trials: 1"));
@@ -114,17 +115,19 @@ fn the_environment_says_which_seeds() {
     assert!(said("TRIAL_SEEDS", "3..5").contains("trials: 2"));
     assert!(said("MADSIM_TEST_SEED", "3").contains("trials: 1"));
     assert!(said("MADSIM_TEST_NUM", "2").contains("trials: 2"));
-    assert!(said("MADSIM_TEST_NUM", "0").contains("refused: MADSIM_TEST_NUM=0 names no range"));
+    assert!(
+        said("MADSIM_TEST_NUM", "0").contains("refused: MADSIM_TEST_NUM=0 is not a valid number of seeds")
+    );
     assert!(said("TRIAL_SEED", "three").contains("refused: TRIAL_SEED=three is not a seed"));
     assert!(said("TRIAL_SEEDS", "5..3").contains("refused: TRIAL_SEEDS=5..3 is not a range"));
 }
 
 #[test]
-fn with_other_settings_a_check_still_needs_what_the_file_waits_for() {
+fn a_check_with_other_settings_still_fails_on_an_unmet_condition() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("waits.json");
     let text = r#"{
-      "title": "A broker is down, and somebody writes",
+      "title": "A broker is down, and a producer writes",
       "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1, 2]] } } },
       "steps": [
         { "kill": "broker-1" },
@@ -138,13 +141,13 @@ fn with_other_settings_a_check_still_needs_what_the_file_waits_for() {
     let check = || trial::scenario(&file).found(directory.path()).shrink(0);
     check().check();
     check().set("min.insync.replicas", "2").check();
-    let failed = check().set("min.insync.replicas", "3").try_check().expect_err("nobody can write m1");
+    let failed = check().set("min.insync.replicas", "3").try_check().expect_err("m1 cannot be written");
     assert!(failed.to_string().contains("m1"), "{failed}");
 }
 
-/// Paths of the first release: whatever room a thing stands in now, programs find it where it was.
-#[expect(unused_imports, reason = "that they are there is all that is asked")]
-mod where_things_stood {
+/// The import paths of the first release. They must still resolve, wherever the items have moved.
+#[expect(unused_imports, reason = "the test only checks that these paths resolve")]
+mod first_release_paths {
     use kafka::broker::control::Control;
     use kafka::broker::fetcher_manager::FetcherManager;
     use kafka::broker::leader::LeaderState;
@@ -162,7 +165,7 @@ mod where_things_stood {
 
 /// Programs that were written against an earlier layout still compile.
 #[test]
-fn what_has_moved_is_found_where_it_was() {
+fn moved_items_keep_their_old_paths() {
     use trial::checkers::{Handed, LifeEvent, Observed};
     use trial::disk::{Journal, write_back::EXPIRES_AFTER};
     use trial::explore::trial::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};

@@ -1,4 +1,4 @@
-//! Whole log directories as Kafka wrote them: ours reads them, and writes the same bytes.
+//! Tests with complete log directories that real Kafka wrote. The simulated log reads them, and writes the same bytes.
 
 use crate::log_support::{cases, config, disk, era, facts, hex, number, recorded, rules, vector, write};
 use bytes::Bytes;
@@ -63,7 +63,7 @@ const CLEAN: Known = Known { clean: true, recovery_point: Offset::ZERO, start_of
 const UNCLEAN: Known = Known { clean: false, ..CLEAN };
 
 #[test]
-fn every_directory_reads_as_its_facts_say() {
+fn every_recorded_directory_matches_its_facts_file() {
     let all = cases("log-dir");
     assert_eq!(all.len(), 22);
     for case in &all {
@@ -76,7 +76,7 @@ fn every_directory_reads_as_its_facts_say() {
         assert_eq!(seen.batches, expected, "{case}");
         assert_eq!(seen.damaged, [], "{case}");
 
-        let (log, report) = open(case, &config(), CLEAN, &mut disk).expect("sound");
+        let (log, report) = open(case, &config(), CLEAN, &mut disk).expect("the log opens");
         assert_eq!(log.batches(), expected, "{case}");
         assert_eq!(report.cut_bytes, 0, "{case}");
         let end = expected.last().map_or(log.start_offset(), |last| last.last_offset + 1);
@@ -84,40 +84,41 @@ fn every_directory_reads_as_its_facts_say() {
         let after: Vec<_> = disk.paths().into_iter().map(|path| (disk.read_path(&path), path)).collect();
         let epoch_file = |path: &str| path.ends_with("leader-epoch-checkpoint");
         for (before, after) in before.iter().zip(&after).filter(|(before, _)| !epoch_file(&before.1)) {
-            assert_eq!(before, after, "{case}: opening after an orderly end changes nothing");
+            assert_eq!(before, after, "{case}: opening after a clean shutdown must change nothing");
         }
         let text = facts["files"]["partition.metadata"]["text"].as_str();
         let id = text.and_then(|text| text.rsplit_once(' ')).and_then(|(_, id)| TopicId::parse(id));
         assert_eq!(log.topic_id(), id, "{case}");
         assert_eq!(partition_metadata::read(log.directory(), &mut disk), Ok(id), "{case}");
 
-        let (log, report) = open(case, &config(), UNCLEAN, &mut disk).expect("sound");
+        let (log, report) = open(case, &config(), UNCLEAN, &mut disk).expect("the log opens");
         assert_eq!(log.batches(), expected, "{case}: every batch passes its CRC");
         assert_eq!((report.cut_bytes, report.deleted_segments), (0, 0), "{case}");
     }
 }
 
 #[test]
-fn producers_are_known_as_kafkas_snapshots_say() {
+fn producer_state_matches_kafkas_snapshots() {
     let mut compared = 0;
     for case in ["idempotent", "leader-epochs", "roll-by-size", "roll-by-time"] {
         let mut disk = with_recorded("log-dir", case);
         let snapshots: Vec<String> =
             disk.paths().into_iter().filter(|path| path.ends_with(producer_state::SUFFIX)).collect();
         for path in &snapshots {
-            let bytes = disk.read_path(path).expect("it was listed");
-            let producers = producer_state::decode(&bytes).expect("Kafka wrote it");
+            let bytes = disk.read_path(path).expect("a listed file exists");
+            let producers = producer_state::decode(&bytes).expect("data written by Kafka can be decoded");
             let sorted = producer_state::encode(&producers);
             assert_eq!(sorted.len(), bytes.len(), "{path}");
             assert!(producers.len() > 1 || sorted == bytes, "{path}");
             compared += producers.len();
             assert_eq!(producer_state::decode(&bytes[1..]), None);
         }
-        // What the last one says of each producer can be read from the log as well.
+        // The producer state in the newest snapshot can also be rebuilt from the log.
         let newest = snapshots.last().expect("a snapshot").clone();
-        let expected = producer_state::decode(&disk.read_path(&newest).expect("listed")).expect("whole");
-        snapshots.iter().for_each(|path| disk.delete(path).expect("it is there"));
-        let (log, _) = open(case, &config(), UNCLEAN, &mut disk).expect("sound");
+        let expected = producer_state::decode(&disk.read_path(&newest).expect("a listed file exists"))
+            .expect("the snapshot can be decoded");
+        snapshots.iter().for_each(|path| disk.delete(path).expect("the file exists"));
+        let (log, _) = open(case, &config(), UNCLEAN, &mut disk).expect("the log opens");
         for (id, entry) in &expected {
             let ours = &log.producers().known()[id];
             assert_eq!((ours.epoch, ours.batches.back()), (entry.epoch, entry.batches.back()), "{case}");
@@ -127,12 +128,12 @@ fn producers_are_known_as_kafkas_snapshots_say() {
 }
 
 #[test]
-fn records_read_as_the_facts_say() {
+fn records_match_the_facts_file() {
     let mut compared = 0;
     for case in cases("log-dir") {
         let facts = facts("log-dir", &case);
         let mut disk = with_recorded("log-dir", &case);
-        let (log, _) = open(&case, &config(), CLEAN, &mut disk).expect("sound");
+        let (log, _) = open(&case, &config(), CLEAN, &mut disk).expect("the log opens");
         for (name, file) in facts["files"].as_object().expect("files") {
             for expected in file["batches"].as_array().into_iter().flatten() {
                 assert!(name.ends_with(".log"));
@@ -140,7 +141,8 @@ fn records_read_as_the_facts_say() {
                     continue;
                 }
                 let offset = Offset(number(&expected["baseOffset"]));
-                let read = log.read(offset, Offset(i64::MAX), 0, true, &mut disk).expect("in the log");
+                let read =
+                    log.read(offset, Offset(i64::MAX), 0, true, &mut disk).expect("the offset is in the log");
                 assert_eq!(read.len(), 1, "{case} {offset}");
                 let append_time = expected["timestampType"] == "LogAppendTime";
                 let records = expected["records"].as_array().expect("records");
@@ -161,8 +163,8 @@ fn records_read_as_the_facts_say() {
     assert!(compared > 300, "{compared}");
 }
 
-/// Whether these are the bytes in the facts: null, `{"utf8": text}`, `{"hex": digits}`, or plain text. Instead of long
-/// text or digits the facts have how many they are, hash and head.
+/// Whether `bytes` match a value of the facts file: null, `{"utf8": text}`, `{"hex": digits}`, or plain text. For a
+/// long value, the facts file has only its length, hash and first characters.
 fn same(value: &Value, bytes: Option<&[u8]>) -> bool {
     let (text, is_hex) = match (value.get("utf8"), value.get("hex")) {
         (Some(text), _) => (text, false),
@@ -175,12 +177,12 @@ fn same(value: &Value, bytes: Option<&[u8]>) -> bool {
         (Value::String(text), bytes) => bytes == Some(&decode(text)),
         (long, bytes) => bytes.is_some_and(|bytes| {
             (bytes.len() << u8::from(is_hex)) as i64 == number(&long["length"])
-                && bytes.starts_with(&decode(long["head"].as_str().expect("a head")))
+                && bytes.starts_with(&decode(long["head"].as_str().expect("a long value has a `head`")))
         }),
     }
 }
 
-/// The bytes that were produced. A long text is 800 numbered lines, as its head begins.
+/// Returns the bytes that were produced. A long value is 800 numbered lines, starting at the number in its `head`.
 fn given(value: &Value) -> Option<Bytes> {
     let text = match (value, value["hex"].as_str(), value["head"].as_str()) {
         (Value::Null, ..) => return None,
@@ -198,7 +200,7 @@ fn given(value: &Value) -> Option<Bytes> {
     Some(bytes)
 }
 
-/// The batches that were produced, built from the records alone.
+/// Returns the batches that were produced, rebuilt from their records.
 fn produced(facts: &Value) -> Vec<RecordBatch> {
     let steps = facts["steps"].as_array().expect("steps");
     let produced = steps.iter().filter_map(|step| step["produce"].as_array());
@@ -220,7 +222,7 @@ fn produced(facts: &Value) -> Vec<RecordBatch> {
         .collect()
 }
 
-/// A producer with idempotence would have put these into the header; nothing else of it shows.
+/// Sets the recorded producer id, epoch and base sequence, which are all that an idempotent producer adds to a batch.
 fn with_producer(batch: RecordBatch, recorded: &Value) -> RecordBatch {
     let mut header = batch.header;
     header.producer_id = number(&recorded["producerId"]);
@@ -248,9 +250,9 @@ fn settings(facts: &Value) -> TopicConfig {
     config
 }
 
-/// Relives what the recorded cluster did: every batch is appended, then the broker is stopped in order, started, killed,
-/// started and stopped in order again; in `leader-epochs` batches fall between these. Records are deleted from the front
-/// if they were. Then the files must be the same.
+/// Repeats what the recorded cluster did, and asserts that the files are equal. Every batch is appended. Then the
+/// broker is shut down cleanly, started, killed, started and shut down cleanly again; in `leader-epochs`, batches are
+/// appended between these restarts. Records are deleted from the start of the log if the recorded cluster deleted them.
 fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
     let facts = facts("log-dir", case);
     let config = settings(&facts);
@@ -268,11 +270,18 @@ fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
         PartitionLog::create_with(LOG_DIRECTORY, partition(case), &config, rules, Time::ZERO, &mut disk);
     let mut log = create.expect("no fault");
     let mut lives = [0, 2, 4].into_iter().peekable();
-    log.assign_epoch(LeaderEpoch(lives.next().expect("the first life")), &mut disk).expect("no fault");
+    log.assign_epoch(LeaderEpoch(lives.next().expect("there is a first epoch")), &mut disk)
+        .expect("no fault");
     for (batch, recorded) in batches.into_iter().zip(recorded_batches) {
         let epoch = number(&recorded["partitionLeaderEpoch"]) as i32;
         while log.latest_epoch() != Some(LeaderEpoch(epoch)) {
-            log = next_life(case, log, lives.next().expect("a life for every epoch"), &config, &mut disk);
+            log = next_life(
+                case,
+                log,
+                lives.next().expect("every recorded epoch follows a restart"),
+                &config,
+                &mut disk,
+            );
         }
         let batch = with_producer(batch, recorded);
         let wall = Timestamp(number(&recorded["maxTimestamp"]));
@@ -280,7 +289,7 @@ fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
     }
     let deleted = facts["steps"].as_array().into_iter().flatten();
     for before in deleted.filter_map(|step| step["deleteRecords before"].as_i64()) {
-        log.advance_start_offset(Offset(before), &mut disk).expect("in the log");
+        log.advance_start_offset(Offset(before), &mut disk).expect("the offset is in the log");
     }
     for epoch in lives {
         log = next_life(case, log, epoch, &config, &mut disk);
@@ -302,19 +311,20 @@ fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
         }
     }
     let ours = disk.paths().into_iter().filter(|path| path.contains(&format!("/{case}-0/")));
-    assert_eq!(ours.count(), compared, "{case}: as many files");
+    assert_eq!(ours.count(), compared, "{case}: the number of files");
     log
 }
 
-/// Whether a snapshot of producers was written, which must be the same. Kafka also writes one if it knows nobody, or
-/// knows nobody any more: the records of these logs were old when they were written.
+/// Whether the simulated log wrote this producer snapshot. If it did, the contents must equal Kafka's. Kafka also
+/// writes a snapshot without producers, for example after they expired: the records of these logs already had old
+/// timestamps when they were written.
 fn has_snapshot(case: &str, name: &str, bytes: &[u8], disk: &SimDisk) -> bool {
-    let known = producer_state::decode(bytes).expect("Kafka wrote it");
+    let known = producer_state::decode(bytes).expect("data written by Kafka can be decoded");
     let Some(ours) = disk.read_path(&format!("{LOG_DIRECTORY}/{case}-0/{name}")) else {
         assert!(known.is_empty(), "{case}/{name}");
         return false;
     };
-    // The order of several is that of a hash map.
+    // Kafka writes several producers in hash map order, so they are compared after decoding.
     match known.len() {
         0 => {}
         1 => assert_eq!(ours, bytes, "{case}/{name}"),
@@ -323,7 +333,7 @@ fn has_snapshot(case: &str, name: &str, bytes: &[u8], disk: &SimDisk) -> bool {
     true
 }
 
-/// Epoch 2 follows an orderly end, epoch 4 a kill.
+/// Restarts the log in a new leader epoch. Epoch 2 follows a clean shutdown, and epoch 4 follows a kill.
 fn next_life(
     case: &str,
     mut log: PartitionLog,
@@ -338,13 +348,13 @@ fn next_life(
     let known = Known { clean, recovery_point: log.recovery_point(), start_offset: log.start_offset() };
     drop(log);
     disk.end_of_life();
-    let (mut log, report) = open(case, config, known, disk).expect("sound");
+    let (mut log, report) = open(case, config, known, disk).expect("the log opens");
     assert_eq!(report.from.is_some(), !clean);
     log.assign_epoch(LeaderEpoch(epoch), disk).expect("no fault");
     log
 }
 
-/// Uncompressed and of a plain producer: built from the records alone.
+/// The uncompressed cases of a non-idempotent producer. Their batches are rebuilt from the records.
 const PLAIN: [&str; 8] = [
     "codec-none",
     "sparse-index",
@@ -356,7 +366,8 @@ const PLAIN: [&str; 8] = [
     "delete-records",
 ];
 
-/// Compressed, by the client or by the broker, or of producers with idempotence and transactions: appended as they came.
+/// The cases that are compressed (by the client or the broker), idempotent or transactional. Their batches are appended
+/// as the broker received them.
 const OPAQUE: [&str; 8] = [
     "codec-gzip",
     "codec-lz4",
@@ -368,7 +379,7 @@ const OPAQUE: [&str; 8] = [
     "transactions",
 ];
 
-/// What the log cleaner, coordinators and a KRaft controller wrote: read, but nothing here writes it.
+/// The cases that the log cleaner, a coordinator or a KRaft controller wrote. These tests only read them.
 const READ_ONLY: [&str; 6] = [
     "compacted",
     "compacted-idempotent-gzip",
@@ -384,7 +395,7 @@ fn the_same_appends_give_the_same_files() {
     all.sort_unstable();
     assert_eq!(all, cases("log-dir"), "every recorded directory is in one of the lists");
     let plain = PLAIN.map(|case| relive(case, produced(&facts("log-dir", case))));
-    // They are appended as they came.
+    // These batches are appended as the broker received them.
     let opaque = OPAQUE.map(|case| relive(case, arrived(case)));
 
     let logs = [plain, opaque].concat();
@@ -401,24 +412,26 @@ fn the_same_appends_give_the_same_files() {
         ("replication-offset-checkpoint", 16),
         ("log-start-offset-checkpoint", 1),
     ] {
-        let theirs = std::fs::read(vector(&format!("log-dir/log-dir-root/{name}"))).expect("committed");
+        let theirs =
+            std::fs::read(vector(&format!("log-dir/log-dir-root/{name}"))).expect("the test vector exists");
         let theirs = sorted_lines(&theirs);
-        let ours = sorted_lines(&disk.read_path(&format!("{LOG_DIRECTORY}/{name}")).expect("written"));
+        let ours =
+            sorted_lines(&disk.read_path(&format!("{LOG_DIRECTORY}/{name}")).expect("the file is written"));
         assert_eq!((&ours[0], &ours[1]), (&theirs[0], &entries.to_string()), "{name}");
         assert!(ours[2..].iter().all(|line| theirs[2..].contains(line)), "{name}: {ours:?}");
         assert_eq!(ours.len(), 2 + entries, "{name}");
     }
 }
 
-/// The batches of a directory as they came to the broker: before it stamped offset, epoch and time of append.
+/// Returns the batches of a directory as the broker received them, before it set their offset, epoch and append time.
 fn arrived(case: &str) -> Vec<RecordBatch> {
     const LOG_APPEND_TIME: i16 = 1 << 3;
     let mut disk = with_recorded("log-dir", case);
-    let (log, _) = open(case, &config(), CLEAN, &mut disk).expect("sound");
+    let (log, _) = open(case, &config(), CLEAN, &mut disk).expect("the log opens");
     let stamped: Vec<Offset> = log.batches().iter().map(|batch| batch.base_offset).collect();
     let mut batches = Vec::new();
     for offset in stamped {
-        let read = log.read(offset, Offset(i64::MAX), 0, true, &mut disk).expect("in the log");
+        let read = log.read(offset, Offset(i64::MAX), 0, true, &mut disk).expect("the offset is in the log");
         let RecordBatch { mut header, records, .. } = read[0].clone();
         header.base_offset = Offset::ZERO;
         header.partition_leader_epoch = LeaderEpoch::NONE;
@@ -436,10 +449,10 @@ fn the_start_offset_trims_the_epoch_file() {
     let untrimmed = "0\n2\n0 0\n4 29\n";
     write(&mut disk, &path, untrimmed.as_bytes());
     let known = Known { start_offset: Offset(5), ..CLEAN };
-    let (mut log, _) = open("delete-records", &config(), known, &mut disk).expect("sound");
+    let (mut log, _) = open("delete-records", &config(), known, &mut disk).expect("the log opens");
     assert_eq!(log.start_offset(), Offset(5));
     log.assign_epoch(LeaderEpoch(4), &mut disk).expect("no fault");
-    log.advance_start_offset(Offset(7), &mut disk).expect("in the log");
+    log.advance_start_offset(Offset(7), &mut disk).expect("the offset is in the log");
     assert_eq!(disk.read_path(&path), recorded);
     assert_eq!(log.read(Offset(6), Offset(29), 1, true, &mut disk), Err(LogError::OutOfRange));
     assert_eq!(log.advance_start_offset(Offset(30), &mut disk), Err(LogError::OutOfRange));
@@ -460,14 +473,15 @@ fn checkpoints_of_a_log_directory_have_the_same_lines() {
             };
             let path = format!("{LOG_DIRECTORY}/{name}");
             write(&mut disk, &path, &bytes);
-            let offsets = checkpoint::read_offsets(&path, &mut disk).expect("Kafka wrote it");
+            let offsets =
+                checkpoint::read_offsets(&path, &mut disk).expect("data written by Kafka can be decoded");
             let flush = rules("3.9.1").directory_flush;
             checkpoint::write_offsets(LOG_DIRECTORY, name, offsets, flush, &mut disk).expect("no fault");
-            let ours = disk.read_path(&path).expect("written");
+            let ours = disk.read_path(&path).expect("the file is written");
             assert_eq!(sorted_lines(&ours), sorted_lines(&bytes), "{set}/{name}");
         }
-        let properties =
-            std::fs::read(vector(&format!("{set}/log-dir-root/meta.properties"))).expect("committed");
+        let properties = std::fs::read(vector(&format!("{set}/log-dir-root/meta.properties")))
+            .expect("the test vector exists");
         write(&mut disk, &format!("{LOG_DIRECTORY}/meta.properties"), &properties);
         let opened =
             LogManager::open(LOG_DIRECTORY, BrokerId(1), &era("2.0"), &config(), &mut disk, Time::ZERO);
@@ -482,7 +496,7 @@ fn checkpoints_of_a_log_directory_have_the_same_lines() {
 const OLD: &str = "log-dir-0.10.2.2";
 
 #[test]
-fn directories_of_0_10_2_read_as_their_facts_say() {
+fn directories_of_0_10_2_match_their_facts_files() {
     let all = cases(OLD);
     assert_eq!(all.len(), 8);
     for case in &all {
@@ -499,7 +513,7 @@ fn directories_of_0_10_2_read_as_their_facts_say() {
                 position += message.size();
                 assert_eq!(i64::from(message.header.magic), number(&facts["magic"]), "{case}");
                 assert_eq!(i64::from(message.header.attributes), number(&facts["attributes"]), "{case}");
-                // What Kafka calls the base offset of a compressed entry is that of its last record.
+                // For a compressed entry, the base offset that Kafka reports is the offset of its last record.
                 let inner = facts["inner"].as_array().map_or(std::slice::from_ref(facts), Vec::as_slice);
                 let base_offset = Offset(number(inner[0].get("offset").unwrap_or(&facts["baseOffset"])));
                 assert_eq!(message.records().count(), inner.len(), "{case}");
@@ -522,7 +536,7 @@ fn directories_of_0_10_2_read_as_their_facts_say() {
             }
             assert_eq!(position, bytes.len() as u64);
         }
-        // By the release that wrote it, and by a newer one after an upgrade.
+        // Opens the log in the release that wrote it, and in a newer release as after an upgrade.
         for (release, known) in [("0.10.2.2", CLEAN), ("0.10.2.2", UNCLEAN), ("2.8.1", UNCLEAN)] {
             let mut disk = with_recorded(OLD, case);
             let (rules, settings) = (rules(release), settings(&facts));
@@ -535,7 +549,7 @@ fn directories_of_0_10_2_read_as_their_facts_say() {
                 Time::ZERO,
                 &mut disk,
             );
-            let (log, report) = opened.expect("sound");
+            let (log, report) = opened.expect("the log opens");
             assert_eq!(log.batches(), expected, "{case}: every entry passes its CRC");
             assert_eq!((report.cut_bytes, report.deleted_segments), (0, 0), "{case}");
             assert_eq!(log.epochs(), [], "{case}");
@@ -545,7 +559,9 @@ fn directories_of_0_10_2_read_as_their_facts_say() {
                     assert_eq!(now.as_deref(), Some(&bytes[..]), "{case}/{name}");
                 }
             }
-            let read = log.read(Offset(1), log.end_offset(), u32::MAX, true, &mut disk).expect("in the log");
+            let read = log
+                .read(Offset(1), log.end_offset(), u32::MAX, true, &mut disk)
+                .expect("the offset is in the log");
             assert_eq!(
                 read.iter().map(info).collect::<Vec<_>>(),
                 in_first_segment(&log, Offset(1)),
@@ -555,7 +571,7 @@ fn directories_of_0_10_2_read_as_their_facts_say() {
     }
 }
 
-/// What a reader from `from` on finds in the log's first segment.
+/// Returns the batches of the log's first segment from offset `from` on.
 fn in_first_segment(log: &PartitionLog, from: Offset) -> Vec<BatchInfo> {
     let next = log.segments().nth(1).map_or(log.end_offset(), |segment| segment.base);
     let in_it = |info: &&BatchInfo| info.last_offset >= from && info.last_offset < next;
@@ -566,8 +582,9 @@ fn info(batch: &RecordBatch) -> BatchInfo {
     BatchInfo::of(&batch.header)
 }
 
-/// What a producer of 0.10.2 sent in each step, built from the records alone; a compressed entry, whose bytes another library
-/// makes otherwise, is taken from the recorded log, without what the broker has stamped on it.
+/// Returns the message sets that a 0.10.2 producer sent in each step, rebuilt from the records. Our compression library
+/// produces different bytes, so a compressed entry is taken from the recorded log, without the fields that the broker
+/// set.
 fn sent_in_v1(case: &str, facts: &Value) -> Vec<RecordSet> {
     let steps = facts["steps"].as_array().expect("steps");
     let records = steps.iter().map(|step| {
@@ -589,13 +606,14 @@ fn sent_in_v1(case: &str, facts: &Value) -> Vec<RecordSet> {
         header.base_offset = Offset::ZERO;
         header.last_offset_delta = records.len() as i32 - 1;
         header.attributes &= !records::LOG_APPEND_TIME;
-        header.max_timestamp = records.iter().map(|(timestamp, _)| *timestamp).max().expect("some");
+        header.max_timestamp =
+            records.iter().map(|(timestamp, _)| *timestamp).max().expect("at least one record");
         RecordSet::Messages(vec![records::seal(header, entry.records)])
     };
     entries.into_iter().zip(records).map(as_sent).collect()
 }
 
-/// One life of a broker of 0.10.2.2: every topic is filled, then the broker stops in order. All files must be the same.
+/// Fills every topic on a 0.10.2.2 broker and shuts it down cleanly. All files must equal the recorded files.
 #[test]
 fn the_same_appends_give_the_same_files_in_0_10_2() {
     let mut disk = SimDisk::new();
@@ -610,7 +628,11 @@ fn the_same_appends_give_the_same_files_in_0_10_2() {
         for (step, set) in sent_in_v1(&case, &facts).into_iter().enumerate() {
             let results = facts["steps"][step]["results"].as_array().expect("results");
             let base_offset = log.end_offset();
-            assert_eq!(base_offset.0, number(&results[0]["offset"]), "{case}: what the producer was told");
+            assert_eq!(
+                base_offset.0,
+                number(&results[0]["offset"]),
+                "{case}: the offset in the produce response"
+            );
             let wall = Timestamp(number(&results[0]["timestamp"]));
             log.append_set_as_leader(set, LeaderEpoch(0), Time::ZERO, wall, &mut disk).expect("no fault");
             assert_eq!(log.end_offset() - base_offset, results.len() as i64, "{case}");
@@ -633,12 +655,13 @@ fn the_same_appends_give_the_same_files_in_0_10_2() {
             compared += 1;
         }
     }
-    assert_eq!(compared, 8 * 3 + 5 * 3, "five more segments where they roll");
+    assert_eq!(compared, 8 * 3 + 5 * 3, "8 first segments and 5 rolled ones, with 3 files each");
     let ours = disk.paths().into_iter().filter(|path| path.contains("-0/"));
-    assert_eq!(ours.count(), compared, "as many files");
+    assert_eq!(ours.count(), compared, "the number of files");
     for name in ["recovery-point-offset-checkpoint", "replication-offset-checkpoint"] {
-        let theirs = std::fs::read(vector(&format!("{OLD}/log-dir-root/{name}"))).expect("committed");
-        let ours = disk.read_path(&format!("{LOG_DIRECTORY}/{name}")).expect("written");
+        let theirs =
+            std::fs::read(vector(&format!("{OLD}/log-dir-root/{name}"))).expect("the test vector exists");
+        let ours = disk.read_path(&format!("{LOG_DIRECTORY}/{name}")).expect("the file is written");
         assert_eq!(sorted_lines(&ours), sorted_lines(&theirs), "{name}");
     }
     let unset = ["log-start-offset-checkpoint", ".kafka_cleanshutdown"].map(|name| {
@@ -648,7 +671,7 @@ fn the_same_appends_give_the_same_files_in_0_10_2() {
     assert_eq!(unset, [(false, false), (true, true)]);
 }
 
-/// A checkpoint's lines: version and count, then the entries, in any order.
+/// Returns a checkpoint's lines: the version and the count, then the entries in sorted order.
 fn sorted_lines(bytes: &[u8]) -> Vec<String> {
     let text = String::from_utf8(bytes.to_vec()).expect("text");
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();

@@ -1,4 +1,4 @@
-//! A broker's log directory through its lives.
+//! Tests a broker's log directory across restarts.
 
 use crate::log_support::{append, batch, config, era, write};
 use kafka::disk::{Disk, DiskError};
@@ -25,7 +25,7 @@ fn text(disk: &SimDisk, name: &str) -> Option<String> {
     Some(String::from_utf8(bytes.to_vec()).expect("text"))
 }
 
-/// A life that creates two logs, fills and flushes one and a half of them and checkpoints.
+/// Runs a first incarnation: it creates two logs, flushes all of one and half of the other, and writes the checkpoints.
 fn first_life(release: &str, disk: &mut SimDisk) -> (LogManager, Vec<PartitionLog>) {
     let mut manager = open(release, disk).expect("a new disk").manager;
     let mut logs = Vec::new();
@@ -43,13 +43,13 @@ fn first_life(release: &str, disk: &mut SimDisk) -> (LogManager, Vec<PartitionLo
 }
 
 #[test]
-fn a_new_disk_is_clean_and_gets_an_owner() {
+fn a_new_disk_is_clean_and_records_its_broker_id() {
     for (release, ours) in [("0.10.2.1", true), ("3.9.1", true)] {
         let mut disk = SimDisk::new();
         let opened = open(release, &mut disk).expect("a new disk");
         assert_eq!((opened.clean, opened.logs.len()), (ours, 0));
-        let again = open(release, &mut disk).expect("its own");
-        assert!(!again.clean, "the first life never ended in order");
+        let again = open(release, &mut disk).expect("the same broker can reopen the directory");
+        assert!(!again.clean, "the first incarnation did not shut down cleanly");
         let other =
             LogManager::open(LOG_DIRECTORY, BrokerId(2), &era(release), &config(), &mut disk, Time::ZERO);
         assert!(matches!(other, Err(OpenError::InconsistentBrokerId { found: Some(BrokerId(1)) })));
@@ -59,7 +59,7 @@ fn a_new_disk_is_clean_and_gets_an_owner() {
 }
 
 #[test]
-fn the_second_life_finds_what_the_first_left() {
+fn a_restart_after_a_clean_shutdown_loads_the_logs_and_checkpoints() {
     for release in ["0.10.2.1", "0.11.0.3", "2.7.2", "2.8.1", "3.9.1"] {
         let mut disk = SimDisk::new();
         let (manager, mut logs) = first_life(release, &mut disk);
@@ -69,9 +69,13 @@ fn the_second_life_finds_what_the_first_left() {
         manager.checkpoint_recovery_points(&logs, &mut disk).expect("no fault");
         manager.mark_clean_shutdown(&mut disk).expect("no fault");
         disk.end_of_life();
-        let opened = open(release, &mut disk).expect("sound");
+        let opened = open(release, &mut disk).expect("the log opens");
         assert!(opened.clean);
-        assert_eq!(text(&disk, ".kafka_cleanshutdown"), None, "the mark is good for one start");
+        assert_eq!(
+            text(&disk, ".kafka_cleanshutdown"),
+            None,
+            "the clean shutdown file is deleted at startup"
+        );
         let ends: Vec<_> =
             opened.logs.iter().map(|(partition, log, _)| (*partition, log.end_offset())).collect();
         assert_eq!(ends, [(partition(0), Offset(3)), (partition(1), Offset(6))]);
@@ -84,14 +88,14 @@ fn the_second_life_finds_what_the_first_left() {
 }
 
 #[test]
-fn a_power_failure_takes_what_was_not_flushed() {
+fn a_power_failure_loses_unflushed_data() {
     for release in ["0.11.0.3", "3.9.1"] {
         let mut disk = SimDisk::new();
         first_life(release, &mut disk);
         disk.power_loss(Survives::Nothing, &mut || 0);
         let seen = inspect::log_directory(LOG_DIRECTORY, &mut disk.to_look_at()).expect("readable");
         assert_eq!(seen.values().map(|log| log.batches.len()).collect::<Vec<_>>(), [1, 1]);
-        let opened = open(release, &mut disk).expect("sound");
+        let opened = open(release, &mut disk).expect("the log opens");
         assert!(!opened.clean);
         assert!(
             opened.logs.iter().all(|(_, log, report)| log.end_offset() == Offset(3) && report.cut_bytes == 0)
@@ -103,7 +107,7 @@ fn a_power_failure_takes_what_was_not_flushed() {
 }
 
 #[test]
-fn when_loading_fails_the_mark_stays_only_before_2_8() {
+fn a_failed_load_keeps_the_clean_shutdown_file_only_before_2_8() {
     for (release, stays) in [("2.7.2", true), ("2.8.0", false)] {
         let mut disk = SimDisk::new();
         let (manager, _) = first_life(release, &mut disk);
@@ -119,13 +123,13 @@ fn when_loading_fails_the_mark_stays_only_before_2_8() {
 }
 
 #[test]
-fn checkpoints_that_can_be_done_without_may_be_malformed() {
+fn only_optional_checkpoints_may_be_malformed() {
     let mut disk = SimDisk::new();
     first_life("2.8.1", &mut disk);
     disk.end_of_life();
     write(&mut disk, "/kafka-logs/recovery-point-offset-checkpoint", b"0\nx");
     write(&mut disk, "/kafka-logs/log-start-offset-checkpoint", b"9\n");
-    let opened = open("2.8.1", &mut disk).expect("from the start, then");
+    let opened = open("2.8.1", &mut disk).expect("recovery starts at offset 0");
     assert!(opened.logs.iter().all(|(_, _, report)| report.from == Some(Offset(0))));
     disk.end_of_life();
     write(&mut disk, "/kafka-logs/replication-offset-checkpoint", b"0\n1\n");
@@ -137,25 +141,27 @@ fn start_offsets_are_checkpointed_from_0_11_on() {
     for (release, start) in [("0.10.2.2", 0), ("0.11.0.0", 2)] {
         let mut disk = SimDisk::new();
         let (manager, mut logs) = first_life(release, &mut disk);
-        logs[1].advance_start_offset(Offset(2), &mut disk).expect("in the log");
+        logs[1].advance_start_offset(Offset(2), &mut disk).expect("the offset is in the log");
         manager.checkpoint_log_start_offsets(&logs, &mut disk).expect("no fault");
         let expected = (start > 0).then_some("0\n1\norders 1 2\n");
         assert_eq!(text(&disk, "log-start-offset-checkpoint").as_deref(), expected);
         disk.end_of_life();
-        let opened = open(release, &mut disk).expect("sound");
+        let opened = open(release, &mut disk).expect("the log opens");
         assert_eq!(opened.logs[1].1.start_offset(), Offset(start));
     }
 }
 
 #[test]
-fn a_deleted_partition_goes_after_a_minute() {
+fn a_deleted_partition_is_removed_after_a_minute() {
     let mut disk = SimDisk::new();
     let (mut manager, _) = first_life("2.8.1", &mut disk);
     manager.delete(partition(0), Time(5), &mut disk).expect("no fault");
-    manager.create(partition(0), &config(), Time(6), &mut disk).expect("a new one may come at once");
+    manager
+        .create(partition(0), &config(), Time(6), &mut disk)
+        .expect("the partition can be created again at once");
     manager.delete(partition(0), Time(7), &mut disk).expect("no fault");
     let names = |disk: &mut SimDisk| {
-        let names = disk.list(LOG_DIRECTORY).expect("it exists");
+        let names = disk.list(LOG_DIRECTORY).expect("the directory exists");
         names.into_iter().filter(|name| name.starts_with("orders")).collect::<Vec<_>>()
     };
     let deleted = |number: u32| format!("orders-0.{number:032}-delete");
@@ -163,9 +169,9 @@ fn a_deleted_partition_goes_after_a_minute() {
     assert_eq!(manager.next_deletion(), Some(Time(60_000_005)));
     manager.delete_due(Time(60_000_006), &mut disk).expect("no fault");
     assert_eq!(names(&mut disk), [deleted(1), "orders-1".to_owned()]);
-    // What a life did not get to, the next one does.
+    // The next incarnation completes the deletions that are still pending.
     disk.end_of_life();
-    let mut opened = open("2.8.1", &mut disk).expect("sound");
+    let mut opened = open("2.8.1", &mut disk).expect("the log opens");
     assert_eq!(opened.logs.len(), 1);
     assert_eq!(opened.manager.next_deletion(), Some(Time(60_000_000)));
     opened.manager.delete_due(Time(60_000_000), &mut disk).expect("no fault");
@@ -182,13 +188,13 @@ fn topic_ids_are_kept_from_2_8_on() {
     let written = text(&disk, "orders-0/partition.metadata");
     assert_eq!(written.as_deref(), Some("version: 0\ntopic_id: w4Rv4KV2QqG2B7s7VHdLcQ"));
     disk.end_of_life();
-    let opened = open("2.8.1", &mut disk).expect("sound");
+    let opened = open("2.8.1", &mut disk).expect("the log opens");
     assert_eq!((opened.logs[0].1.topic_id(), opened.logs[1].1.topic_id()), (Some(id), None));
     assert!(!open("2.7.2", &mut SimDisk::new()).expect("a new disk").manager.has_topic_ids());
 }
 
 #[test]
-fn a_failing_disk_is_told() {
+fn disk_errors_are_returned_to_the_caller() {
     let mut disk = SimDisk::new();
     let (manager, mut logs) = first_life("2.8.1", &mut disk);
     disk.fault(DiskFault::Full(true));
@@ -203,7 +209,7 @@ fn a_failing_disk_is_told() {
     let old = text(&disk, "replication-offset-checkpoint");
     let failed = manager.checkpoint_high_watermarks([(partition(0), Offset(9))], &mut disk);
     assert_eq!(failed, Err(LogError::Disk(DiskError::Full)));
-    assert_eq!(text(&disk, "replication-offset-checkpoint"), old, "the old file stands");
+    assert_eq!(text(&disk, "the old checkpoint must be kept"), old, "the old file stands");
     disk.fault(DiskFault::Broken(true));
     disk.end_of_life();
     assert!(matches!(open("2.8.1", &mut disk), Err(OpenError::Disk(DiskError::Io))));

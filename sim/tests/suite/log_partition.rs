@@ -1,4 +1,4 @@
-//! What one partition's log does in one life: append, read, roll, cut, flush.
+//! Tests one partition's log within one incarnation: append, read, roll, truncate and flush.
 
 use crate::log_support::{append, batch, config, disk, new_log, orders, rules, values};
 use kafka::disk::Disk;
@@ -32,7 +32,7 @@ fn ten(disk: &mut SimDisk, release: &str) -> PartitionLog {
 }
 
 #[test]
-fn the_leader_stamps_offset_and_epoch_and_the_crc_still_holds() {
+fn the_leader_sets_offset_and_epoch_and_the_crc_stays_valid() {
     let mut disk = disk();
     let mut log = new_log("2.8.1", &config(), &mut disk);
     append(&mut log, batch(3, "a", 1000), 4, &mut disk);
@@ -59,7 +59,7 @@ fn up_to_0_10_2_there_are_no_epochs() {
 }
 
 #[test]
-fn log_append_time_is_the_brokers() {
+fn log_append_time_uses_the_brokers_clock() {
     let mut disk = disk();
     let mut log =
         new_log("2.8.1", &kafka::config::TopicConfig { log_append_time: true, ..config() }, &mut disk);
@@ -76,7 +76,7 @@ fn log_append_time_is_the_brokers() {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn a_rejected_batch_changes_nothing() {
     let mut disk = disk();
     let config = kafka::config::TopicConfig { max_message_bytes: 300, segment_bytes: 200, ..config() };
     let mut log = new_log("2.8.1", &config, &mut disk);
@@ -115,12 +115,14 @@ fn what_is_refused_changes_nothing() {
 }
 
 #[test]
-fn a_follower_keeps_what_its_leader_stamped() {
+fn a_follower_keeps_the_leaders_offsets_and_epochs() {
     let (mut leaders, mut followers) = (disk(), disk());
     let leader = ten(&mut leaders, "2.8.1");
     let mut follower = new_log("2.8.1", &config(), &mut followers);
     while follower.end_offset() < leader.end_offset() {
-        let batches = leader.read(follower.end_offset(), END, 300, true, &mut leaders).expect("in the log");
+        let batches = leader
+            .read(follower.end_offset(), END, 300, true, &mut leaders)
+            .expect("the offset is in the log");
         for batch in &batches {
             follower.append_as_follower(batch, Time::ZERO, &mut followers).expect("no fault");
         }
@@ -141,7 +143,7 @@ fn a_read_gives_whole_batches_below_its_limit() {
         let batches = log.read(Offset(from), Offset(limit), bytes, one, disk)?;
         Ok(batches.iter().map(|batch| batch.header.base_offset.0).collect::<Vec<_>>())
     };
-    // from, limit, bytes, at least one: base offsets
+    // Each case: start offset, end limit, max bytes, whether at least one batch is returned, expected base offsets.
     for (from, limit, bytes, one, expected) in [
         (0, 30, size * 2, false, vec![0, 3]),
         (0, 30, size * 2 - 1, false, vec![0]),
@@ -149,7 +151,7 @@ fn a_read_gives_whole_batches_below_its_limit() {
         (0, 30, size - 1, false, vec![]),
         (0, 30, 0, true, vec![0]),
         (0, 6, u32::MAX, true, vec![0, 3]),
-        (0, 5, u32::MAX, true, vec![0]), // the second batch reaches to the limit
+        (0, 5, u32::MAX, true, vec![0]), // the second batch includes the limit offset
         (3, 5, u32::MAX, true, vec![]),
         (30, 30, u32::MAX, true, vec![]),
         (27, 99, u32::MAX, true, vec![27]),
@@ -175,15 +177,15 @@ fn a_read_never_leaves_a_segment() {
     let mut seen = Vec::new();
     let mut from = Offset(0);
     while from < log.end_offset() {
-        let batches = log.read(from, END, u32::MAX, true, &mut disk).expect("in the log");
+        let batches = log.read(from, END, u32::MAX, true, &mut disk).expect("the offset is in the log");
         seen.push(batches.len());
-        from = batches.last().expect("never nothing").header.next_offset();
+        from = batches.last().expect("a read returns at least one batch").header.next_offset();
     }
     assert_eq!(seen, [2, 2, 1]);
 }
 
 #[test]
-fn segments_roll_by_time_of_records_and_by_clock() {
+fn segments_roll_by_record_timestamps_or_by_the_clock() {
     let mut disk = disk();
     let config = kafka::config::TopicConfig { segment_ms: Micros::from_millis(1000), ..config() };
     let mut log = new_log("2.8.1", &config, &mut disk);
@@ -191,7 +193,7 @@ fn segments_roll_by_time_of_records_and_by_clock() {
         append(&mut log, batch(1, "a", timestamp), 0, &mut disk);
         assert_eq!(log.segments().count(), segments, "{timestamp}");
     }
-    // Without timestamps the clock counts.
+    // Without record timestamps, the broker's clock decides when to roll.
     let mut log = PartitionLog::create_with(
         "/kafka-logs",
         kafka::ids::TopicPartition::new("plain", 0),
@@ -212,7 +214,7 @@ fn segments_roll_by_time_of_records_and_by_clock() {
 #[test]
 fn a_segment_rolls_when_an_index_is_full() {
     let mut disk = disk();
-    // Room for 3 time entries, of which one is kept for the roll: full with two.
+    // The time index has room for 3 entries. One is reserved for the roll, so the index is full with two.
     let config = kafka::config::TopicConfig { index_interval_bytes: 0, segment_index_bytes: 36, ..config() };
     let mut log = new_log("2.8.1", &config, &mut disk);
     for number in 0..7 {
@@ -224,7 +226,7 @@ fn a_segment_rolls_when_an_index_is_full() {
 }
 
 #[test]
-fn cutting_takes_whole_batches_with_indexes_and_epochs() {
+fn truncation_removes_whole_batches_with_their_index_entries_and_epochs() {
     for at in 0..=31 {
         let mut disk = disk();
         let size = batch(3, "m0", 1000).size();
@@ -241,12 +243,12 @@ fn cutting_takes_whole_batches_with_indexes_and_epochs() {
         let dropped = log.truncate_to(Offset(at), true, &mut disk).expect("no fault");
 
         let stays = appended.iter().filter(|batch| batch.header.last_offset() < Offset(at)).count();
-        assert_eq!(dropped, appended[stays..], "cut at {at}");
+        assert_eq!(dropped, appended[stays..], "truncated at {at}");
         assert_eq!(log.batches().len(), stays);
         assert_eq!(log.end_offset(), Offset(at.min(30)));
         assert_eq!(log.recovery_point(), Offset(at.min(30)));
         let expected: Vec<(i32, i64)> = all_epochs.into_iter().filter(|(_, start)| *start < at).collect();
-        assert_eq!(epochs(&log), expected, "cut at {at}");
+        assert_eq!(epochs(&log), expected, "truncated at {at}");
         let bytes: usize = log.segments().map(|segment| segment.size as usize).sum();
         assert_eq!(bytes as u64, stays as u64 * size);
         for segment in log.segments() {
@@ -254,18 +256,19 @@ fn cutting_takes_whole_batches_with_indexes_and_epochs() {
             assert_eq!(disk.length(segment.log), segment.size);
             assert_eq!(disk.length(segment.offset_index.file), entries * 8);
             assert_eq!(disk.length(segment.time_index.file), segment.time_index.entries * 12);
-            assert!(entries <= segment.size / size, "no entry beyond the cut at {at}");
+            assert!(entries <= segment.size / size, "an index entry remains after truncation at {at}");
         }
         if at % 3 == 0 && at < 30 {
             let again = appended[stays].clone();
-            log.append_as_follower(&again, Time::ZERO, &mut disk).expect("it goes on where it was cut");
+            log.append_as_follower(&again, Time::ZERO, &mut disk)
+                .expect("appends continue at the truncation offset");
             assert_eq!(log.read(Offset(at), END, 1, true, &mut disk), Ok(vec![again]));
         }
     }
 }
 
 #[test]
-fn a_cut_at_the_end_may_trim_the_epochs() {
+fn truncation_at_the_log_end_may_trim_the_epochs() {
     for (trims, left) in [(true, vec![(0, 0)]), (false, vec![(0, 0), (3, 2)])] {
         let mut disk = disk();
         let mut log = new_log("2.6.0", &config(), &mut disk);
@@ -277,7 +280,7 @@ fn a_cut_at_the_end_may_trim_the_epochs() {
 }
 
 #[test]
-fn emptied_and_started_elsewhere() {
+fn a_full_truncation_starts_the_log_at_a_new_offset() {
     let mut disk = disk();
     let mut log = ten(&mut disk, "2.8.1");
     log.flush(Time::ZERO, &mut disk).expect("no fault");
@@ -289,13 +292,13 @@ fn emptied_and_started_elsewhere() {
     assert_eq!(values(&log, &mut disk), ["z.0"]);
     assert!(disk.paths().contains(&"/kafka-logs/orders-0/00000000000000000100.log".to_owned()));
     assert!(!disk.paths().contains(&"/kafka-logs/orders-0/00000000000000000000.log".to_owned()));
-    // A cut below the first segment empties it as well.
+    // Truncating below the first segment also empties the log.
     assert_eq!(log.truncate_to(Offset(40), true, &mut disk).expect("no fault").len(), 1);
     assert_eq!((log.start_offset(), log.end_offset()), (Offset(40), Offset(40)));
 }
 
 #[test]
-fn timestamps_are_found() {
+fn offsets_are_found_by_timestamp() {
     let mut disk = disk();
     let mut log = new_log("2.8.1", &config(), &mut disk);
     for timestamp in [1000, 3000, 2000] {
@@ -311,7 +314,7 @@ fn timestamps_are_found() {
     assert_eq!(find(&log, 3002), Some((5, 3002)));
     assert_eq!(find(&log, 3003), None);
     let mut writes = disk.clone();
-    log.advance_start_offset(Offset(4), &mut writes).expect("in the log");
+    log.advance_start_offset(Offset(4), &mut writes).expect("the offset is in the log");
     assert_eq!(log.offset_for_timestamp(Timestamp(0), &mut writes), Ok(Some((Offset(4), Timestamp(3001)))));
 }
 
@@ -338,7 +341,7 @@ fn flush_policies() {
 }
 
 #[test]
-fn a_roll_flushes_what_it_rolled_away() {
+fn a_roll_flushes_the_previous_segment() {
     let mut disk = disk();
     let size = batch(3, "m0", 1000).size();
     let mut log =
@@ -351,12 +354,12 @@ fn a_roll_flushes_what_it_rolled_away() {
     let known = Known { clean: false, recovery_point: Offset(6), start_offset: Offset(0) };
     let opened =
         PartitionLog::open(LOG_DIRECTORY, orders(), &config(), rules("3.0.2"), known, Time::ZERO, &mut disk);
-    let (log, _) = opened.expect("sound");
+    let (log, _) = opened.expect("the log opens");
     assert_eq!(values(&log, &mut disk), ["m0.0", "m0.1", "m0.2", "m1.0", "m1.1", "m1.2"]);
 }
 
 #[test]
-fn a_clone_is_a_log_of_its_own() {
+fn a_cloned_log_is_independent() {
     let mut disk = disk();
     let mut log = ten(&mut disk, "2.8.1");
     let (mut other, mut other_disk) = (log.clone(), disk.clone());
@@ -368,7 +371,7 @@ fn a_clone_is_a_log_of_its_own() {
 }
 
 #[test]
-fn segments_below_the_start_go_and_the_last_one_stays() {
+fn segments_below_the_start_offset_are_deleted_except_the_last() {
     let mut disk = disk();
     let small = kafka::config::TopicConfig { segment_bytes: 300, ..config() };
     let mut log = new_log("2.8.1", &small, &mut disk);
@@ -381,32 +384,36 @@ fn segments_below_the_start_go_and_the_last_one_stays() {
     let name = |base: i64| format!("{base:020}.log");
     assert!(!log.has_old_segments());
 
-    // In the middle of the second segment: the first one goes.
-    log.advance_start_offset(Offset(all[1] + 1), &mut disk).expect("in the log");
+    // With the start offset inside the second segment, the first segment is deleted.
+    log.advance_start_offset(Offset(all[1] + 1), &mut disk).expect("the offset is in the log");
     assert!(log.has_old_segments());
-    assert_eq!(file(&disk, &name(all[0])).map(|_| ()), Some(()), "it stays until somebody looks");
+    assert_eq!(
+        file(&disk, &name(all[0])).map(|_| ()),
+        Some(()),
+        "the segment stays until the retention check"
+    );
     assert_eq!(log.delete_old_segments(&mut disk), Ok(1));
     assert_eq!(bases(&log), all[1..]);
     assert_eq!(file(&disk, &name(all[0])), None);
     assert_eq!(log.batches()[0].base_offset, Offset(all[1]));
     assert_eq!(log.read(Offset(all[1]), END, 1000, true, &mut disk), Err(LogError::OutOfRange));
-    let read = log.read(Offset(all[1] + 1), END, 1, true, &mut disk).expect("there");
-    assert_eq!(read[0].header.base_offset, Offset(all[1]), "the batch comes whole");
+    let read = log.read(Offset(all[1] + 1), END, 1, true, &mut disk).expect("the offset is in the log");
+    assert_eq!(read[0].header.base_offset, Offset(all[1]), "the whole batch is returned");
 
-    // All of it: the last segment stays, and the log goes on.
-    log.advance_start_offset(log.end_offset(), &mut disk).expect("in the log");
+    // With the start offset at the log end, the last segment stays and appends continue.
+    log.advance_start_offset(log.end_offset(), &mut disk).expect("the offset is in the log");
     assert_eq!(log.delete_old_segments(&mut disk), Ok(all.len() - 2));
     assert_eq!(bases(&log), all[all.len() - 1..]);
     assert_eq!(epochs(&log), [(3, 30)]);
     let next = append(&mut log, batch(1, "n", 5000), 4, &mut disk);
     assert_eq!(log.read(Offset(30), END, 1, true, &mut disk), Ok(vec![next]));
 
-    // The next life begins at the checkpoint, or where the first segment does.
-    for (checkpointed, start) in [(30, 30), (0, *all.last().expect("there is one"))] {
+    // After a restart, the log starts at the checkpointed offset, or else at the base offset of its first segment.
+    for (checkpointed, start) in [(30, 30), (0, *all.last().expect("the log has a segment"))] {
         let known = Known { clean: false, recovery_point: Offset::ZERO, start_offset: Offset(checkpointed) };
         let opened =
             PartitionLog::open(LOG_DIRECTORY, orders(), &small, rules("2.8.1"), known, Time::ZERO, &mut disk);
-        let (log, _) = opened.expect("sound");
+        let (log, _) = opened.expect("the log opens");
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(start), Offset(31)));
     }
 }

@@ -1,4 +1,4 @@
-//! Batches and records against what Kafka's own code made of them.
+//! Compares batches and records with test vectors that Kafka's own code generated.
 
 use crate::log_support::{hex, lines, number};
 use bytes::Bytes;
@@ -84,7 +84,7 @@ fn every_uncompressed_batch_reads_and_encodes_to_the_same_bytes() {
 }
 
 #[test]
-fn control_batches_say_what_they_are() {
+fn control_batches_are_recognized_and_rebuilt() {
     let mut markers = 0;
     for vector in lines("record-batch/v2-none.jsonl.gz") {
         let batch = split(&hex(vector["bytes"].as_str().expect("hex")));
@@ -104,7 +104,7 @@ fn control_batches_say_what_they_are() {
 }
 
 #[test]
-fn what_kafka_compressed_opens_to_the_same_records() {
+fn batches_compressed_by_kafka_decompress_to_the_same_records() {
     for vector in lines("record-batch/v2-compressed.jsonl.gz") {
         let (id, facts) = (&vector["id"], &vector["batches"][0]);
         let batch = split(&hex(vector["bytes"].as_str().expect("hex")));
@@ -135,7 +135,7 @@ fn message_sets_before_v2_can_be_read() {
             let compressed = message.header.attributes & COMPRESSION != 0;
             assert_eq!(compressed, vector["compression"] != "none", "{id}");
             let expected = facts["records"].as_array().expect("a list");
-            // Frames of LZ4 in magic 0 have a checksum that is wrong on purpose: nobody here reads or writes them.
+            // LZ4 frames in magic 0 deliberately have a wrong checksum. The simulator neither reads nor writes them.
             if vector["compression"] == "lz4" && vector["magic"] == 0 {
                 assert_eq!(message.records().next(), Some(Err(RecordsError::Corrupt)), "{id}");
             } else {
@@ -163,7 +163,7 @@ fn message_sets_before_v2_can_be_read() {
 }
 
 #[test]
-fn the_checksum_is_kafkas() {
+fn crc32c_equals_kafkas() {
     let vectors = lines("crc32c/crc32c.jsonl");
     assert!(vectors.len() > 20);
     for vector in vectors {
@@ -178,7 +178,7 @@ fn the_checksum_is_kafkas() {
 }
 
 #[test]
-fn numbers_are_kafkas() {
+fn varints_are_encoded_as_in_kafka() {
     let vectors = lines("varint/varint.jsonl");
     assert!(vectors.len() > 100);
     for vector in vectors {

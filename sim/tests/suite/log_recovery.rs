@@ -1,4 +1,4 @@
-//! What a log looks like after a life that did not end in order.
+//! Tests log recovery after an unclean shutdown.
 
 use crate::log_support;
 use crate::log_support::{append, batch, config, disk, message_set, new_log, orders, rules, values, write};
@@ -36,28 +36,28 @@ fn small(count: i64, disk: &mut SimDisk) -> (PartitionLog, TopicConfig) {
     (log, config)
 }
 
-/// Everything in the partition's directory.
+/// Returns the path and contents of every file on the disk.
 fn contents(disk: &SimDisk) -> Vec<(String, Vec<u8>)> {
     disk.paths()
         .into_iter()
-        .map(|path| (disk.read_path(&path).expect("listed").to_vec(), path))
+        .map(|path| (disk.read_path(&path).expect("a listed file exists").to_vec(), path))
         .map(|(bytes, path)| (path, bytes))
         .collect()
 }
 
 #[test]
-fn after_a_kill_everything_is_there_and_the_indexes_are_the_same() {
+fn after_a_kill_the_batches_and_indexes_are_unchanged() {
     let mut disk = disk();
     let (log, config) = small(7, &mut disk);
     let before = contents(&disk);
     disk.end_of_life();
-    let (again, report) = open(UNCLEAN, &config, &mut disk).expect("sound");
+    let (again, report) = open(UNCLEAN, &config, &mut disk).expect("the log opens");
     assert_eq!(again.batches(), log.batches());
     assert_eq!(again.epochs(), log.epochs());
     assert_eq!((report.from, report.segments, report.cut_bytes), (Some(Offset(0)), 3, 0));
     let last_index = format!("{LOG_DIRECTORY}/orders-0/00000000000000000012.timeindex");
     for (before, after) in before.iter().zip(contents(&disk)) {
-        // The active segment's time index has the entry that a close would have given it.
+        // Skips the active segment's time index, to which recovery adds the entry that a close would have added.
         if before.0 != last_index {
             assert_eq!(*before, after);
         }
@@ -65,7 +65,7 @@ fn after_a_kill_everything_is_there_and_the_indexes_are_the_same() {
 }
 
 #[test]
-fn only_what_was_not_flushed_is_scanned() {
+fn only_unflushed_segments_are_scanned() {
     let mut disk = disk();
     let (mut log, config) = small(8, &mut disk);
     log.flush(Time::ZERO, &mut disk).expect("no fault");
@@ -73,19 +73,19 @@ fn only_what_was_not_flushed_is_scanned() {
         let mut disk = disk.clone();
         disk.end_of_life();
         let known = Known { recovery_point: Offset(point), ..UNCLEAN };
-        let (log, report) = open(known, &config, &mut disk).expect("sound");
+        let (log, report) = open(known, &config, &mut disk).expect("the log opens");
         assert_eq!((report.from, report.segments), (Some(Offset(from)), segments), "{point}");
-        assert_eq!(log.recovery_point(), Offset(point.min(16)), "2.8 does not call it flushed");
+        assert_eq!(log.recovery_point(), Offset(point.min(16)), "2.8 does not advance the recovery point");
     }
     disk.end_of_life();
     let known = Known { recovery_point: Offset(6), ..UNCLEAN };
     let old =
         PartitionLog::open(LOG_DIRECTORY, orders(), &config, rules("2.7.2"), known, Time::ZERO, &mut disk);
-    assert_eq!(old.expect("sound").0.recovery_point(), Offset(16), "2.7 does");
+    assert_eq!(old.expect("the log opens").0.recovery_point(), Offset(16), "2.7 advances it to the log end");
 }
 
 #[test]
-fn torn_at_every_byte_the_log_ends_with_its_last_whole_batch() {
+fn a_log_torn_at_any_byte_ends_with_its_last_whole_batch() {
     let mut disk = disk();
     let (log, config) = small(6, &mut disk);
     assert_eq!(log.segments().count(), 2);
@@ -97,7 +97,7 @@ fn torn_at_every_byte_the_log_ends_with_its_last_whole_batch() {
         for garbage in [0, 7] {
             let mut disk = disk.clone();
             write(&mut disk, &path, &[&whole[..length], &vec![0xa5; garbage]].concat());
-            let (log, report) = open(UNCLEAN, &config, &mut disk).expect("it is cut");
+            let (log, report) = open(UNCLEAN, &config, &mut disk).expect("recovery truncates the log");
             let left = 3 + length / size;
             assert_eq!(log.batches().len(), left, "torn at {length}");
             assert_eq!(report.cut_bytes as usize, length % size + garbage);
@@ -109,7 +109,7 @@ fn torn_at_every_byte_the_log_ends_with_its_last_whole_batch() {
 }
 
 #[test]
-fn after_a_cut_nothing_later_stays() {
+fn recovery_deletes_everything_after_a_corrupt_batch() {
     let mut disk = disk();
     let (_, config) = small(9, &mut disk);
     disk.end_of_life();
@@ -118,24 +118,24 @@ fn after_a_cut_nothing_later_stays() {
     let seen = inspect::partition("/kafka-logs/orders-0", &mut disk.to_look_at()).expect("readable");
     assert_eq!(seen.batches.len(), 9);
     assert_eq!(seen.damaged, [Offset(8)]);
-    let (log, report) = open(UNCLEAN, &config, &mut disk).expect("it is cut");
+    let (log, report) = open(UNCLEAN, &config, &mut disk).expect("recovery truncates the log");
     assert_eq!((log.end_offset(), report.deleted_segments), (Offset(8), 1));
     assert!(!disk.exists(&format!("{LOG_DIRECTORY}/orders-0/00000000000000000012.log")));
     assert_eq!(log.latest_epoch(), Some(LeaderEpoch(1)));
-    // The same rot in a flushed segment is not looked for, and goes out with the next read.
+    // Corruption in a flushed segment is not detected, and the next read returns the corrupt batch.
     let mut disk = log_support::disk();
     let (mut log, config) = small(9, &mut disk);
     log.close(Time::ZERO, &mut disk).expect("no fault");
     disk.end_of_life();
     assert!(disk.fault(DiskFault::Rot { file: "orders-0/00000000000000000006.log".into(), position: 150 }));
-    let (log, report) = open(Known { clean: true, ..UNCLEAN }, &config, &mut disk).expect("sound");
+    let (log, report) = open(Known { clean: true, ..UNCLEAN }, &config, &mut disk).expect("the log opens");
     assert_eq!((log.end_offset(), report.from), (Offset(18), None));
-    let read = log.read(Offset(8), Offset(18), 1, true, &mut disk).expect("a broker does not check");
+    let read = log.read(Offset(8), Offset(18), 1, true, &mut disk).expect("a read does not validate batches");
     assert!(!read[0].is_valid());
 }
 
 #[test]
-fn a_lost_index_is_built_anew() {
+fn a_lost_index_is_rebuilt() {
     for name in ["00000000000000000000.index", "00000000000000000006.timeindex"] {
         let mut disk = disk();
         let (mut log, config) = small(8, &mut disk);
@@ -143,14 +143,14 @@ fn a_lost_index_is_built_anew() {
         disk.end_of_life();
         let before = contents(&disk);
         assert!(disk.fault(DiskFault::Lose { file: format!("orders-0/{name}") }));
-        let (_, report) = open(Known { clean: true, ..UNCLEAN }, &config, &mut disk).expect("sound");
+        let (_, report) = open(Known { clean: true, ..UNCLEAN }, &config, &mut disk).expect("the log opens");
         assert_eq!((report.segments, report.cut_bytes), (1, 0));
         assert_eq!(contents(&disk), before, "{name}");
     }
 }
 
 #[test]
-fn leftovers_go_and_an_empty_directory_gets_a_segment() {
+fn leftover_files_are_deleted_and_an_empty_directory_gets_a_segment() {
     let mut disk = disk();
     disk.create_directory("/kafka-logs/orders-0").expect("no fault");
     for name in [
@@ -162,9 +162,9 @@ fn leftovers_go_and_an_empty_directory_gets_a_segment() {
         write(&mut disk, &format!("/kafka-logs/orders-0/{name}"), b"whatever");
     }
     let known = Known { start_offset: Offset(5), ..UNCLEAN };
-    let (log, _) = open(known, &config(), &mut disk).expect("empty");
+    let (log, _) = open(known, &config(), &mut disk).expect("the empty log opens");
     assert_eq!((log.start_offset(), log.end_offset()), (Offset(5), Offset(5)));
-    let names = disk.list("/kafka-logs/orders-0").expect("it exists");
+    let names = disk.list("/kafka-logs/orders-0").expect("the directory exists");
     assert_eq!(
         names,
         ["00000000000000000005.index", "00000000000000000005.log", "00000000000000000005.timeindex"]
@@ -177,14 +177,14 @@ fn a_log_that_ends_below_its_start_is_emptied() {
     let (_, config) = small(4, &mut disk);
     disk.end_of_life();
     let (log, report) =
-        open(Known { start_offset: Offset(20), ..UNCLEAN }, &config, &mut disk).expect("emptied");
+        open(Known { start_offset: Offset(20), ..UNCLEAN }, &config, &mut disk).expect("the log opens");
     assert_eq!((log.start_offset(), log.end_offset(), log.batches().len()), (Offset(20), Offset(20), 0));
     assert_eq!(log.epochs(), []);
     assert!(report.cut_bytes > 0);
 }
 
 #[test]
-fn a_malformed_epoch_checkpoint_is_refused() {
+fn a_malformed_epoch_checkpoint_is_rejected() {
     let mut disk = disk();
     let (_, config) = small(4, &mut disk);
     disk.end_of_life();
@@ -192,10 +192,10 @@ fn a_malformed_epoch_checkpoint_is_refused() {
     assert!(matches!(open(UNCLEAN, &config, &mut disk), Err(LogError::Corrupt)));
 }
 
-/// A cut is not flushed, and where flushing another file does not make it durable a power failure may undo it. What was
-/// flushed behind it stays.
+/// A truncation is not flushed. If flushing another file does not make it durable, a power failure may undo it. The
+/// batches that were flushed after the truncation must survive.
 #[test]
-fn a_cut_that_was_undone_does_not_take_with_it_what_came_after() {
+fn an_undone_truncation_does_not_lose_later_flushed_batches() {
     let mut disk = disk();
     let size = batch(3, "m0", 1000).size();
     let config = TopicConfig { segment_bytes: size * 3, ..config() };
@@ -211,12 +211,12 @@ fn a_cut_that_was_undone_does_not_take_with_it_what_came_after() {
     assert_eq!(log.segments().count(), 2, "m9 did not fit");
     disk.power_loss(Survives::Nothing, &mut || 0);
     let known = Known { clean: false, recovery_point: Offset(6), start_offset: Offset(0) };
-    let (again, report) = open(known, &config, &mut disk).expect("sound");
+    let (again, report) = open(known, &config, &mut disk).expect("the log opens");
     assert_eq!(again.batches(), log.batches());
     assert_eq!((report.cut_bytes, report.deleted_segments), (size, 0));
 }
 
-/// What a life does to a log.
+/// An operation on a log.
 #[derive(Clone, Debug)]
 enum Act {
     Append(u8),
@@ -235,8 +235,8 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(act, 1..40)
 }
 
-/// Lives through `acts`; returns the log, the batches that were there at the last flush and since in every moment, and
-/// the recovery point that a checkpoint would hold.
+/// Applies `acts` to a new log. Returns the log, the batches that were flushed and not truncated since, and the
+/// recovery point that a checkpoint would hold.
 fn live(
     acts: &[Act],
     config: &TopicConfig,
@@ -280,7 +280,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn what_was_flushed_survives_a_power_failure(
+    fn flushed_batches_survive_a_power_failure(
         acts in acts(),
         draws in prop::collection::vec(any::<u64>(), 1..64),
         survives in prop_oneof![
@@ -300,16 +300,16 @@ proptest! {
         let config = TopicConfig { segment_bytes: size * 3, index_interval_bytes: 100, ..config() };
         let (log, flushed, checkpointed) = live(&acts, &config, release, &mut disk);
         let mut draws = draws.into_iter().cycle();
-        disk.power_loss(survives, &mut || draws.next().expect("a cycle"));
+        disk.power_loss(survives, &mut || draws.next().expect("a cycled iterator never ends"));
 
         let known = Known { clean: false, recovery_point: checkpointed, start_offset: Offset(0) };
         let opened = PartitionLog::open(
             LOG_DIRECTORY, orders(), &config, rules(release), known, Time::ZERO, &mut disk,
         );
-        let (again, _) = opened.expect("it is mended");
+        let (again, _) = opened.expect("recovery succeeds");
         let before = log.batches();
         prop_assert!(again.batches().starts_with(&flushed), "{:?}\n{:?}", again.batches(), flushed);
-        // Beyond what was flushed, either the log as it was or, where a cut was lost, what it had been before.
+        // The recovered log is a prefix of the original log, unless a truncation was undone.
         let uncut = acts.iter().all(|act| !matches!(act, Act::Cut(_)));
         if uncut {
             prop_assert!(before.starts_with(again.batches()));
@@ -323,7 +323,7 @@ proptest! {
             }
             for batch in &batches {
                 prop_assert!(batch.is_valid());
-                // Of a cut one file may know and another not: then offsets are missing, as in Kafka.
+                // A truncation may be durable in one file and not in another. Offsets are then missing, as in Kafka.
                 prop_assert!(batch.header.base_offset == next || (batch.header.base_offset > next && !uncut));
                 next = batch.header.next_offset();
             }
@@ -340,7 +340,7 @@ proptest! {
         let (log, _, checkpointed) = live(&acts, &config, "2.8.2", &mut disk);
         disk.end_of_life();
         let known = Known { clean: false, recovery_point: checkpointed, start_offset: Offset(0) };
-        let (again, report) = open(known, &config, &mut disk).expect("sound");
+        let (again, report) = open(known, &config, &mut disk).expect("the log opens");
         prop_assert_eq!(again.batches(), log.batches());
         prop_assert_eq!(again.epochs(), log.epochs());
         prop_assert_eq!(again.end_offset(), log.end_offset());
@@ -348,7 +348,7 @@ proptest! {
     }
 
     #[test]
-    fn no_directory_makes_a_panic(
+    fn a_damaged_directory_never_causes_a_panic(
         damage in prop::collection::vec((any::<u16>(), any::<u16>(), any::<u8>(), 0u8..4), 1..6),
         clean in any::<bool>(),
         point in 0i64..40,
@@ -361,7 +361,7 @@ proptest! {
         for (which, at, byte, kind) in damage {
             let paths = disk.paths();
             let path = &paths[usize::from(which) % paths.len()];
-            let mut bytes = disk.read_path(path).expect("listed").to_vec();
+            let mut bytes = disk.read_path(path).expect("a listed file exists").to_vec();
             let at = usize::from(at) % (bytes.len() + 1);
             match kind {
                 0 if at < bytes.len() => bytes[at] = byte,
@@ -396,14 +396,14 @@ fn small_in_v1(count: i64, disk: &mut SimDisk) -> PartitionLog {
 fn open_in_v1(disk: &mut SimDisk) -> (PartitionLog, Recovery) {
     let rules = rules("0.10.2.2");
     PartitionLog::open(LOG_DIRECTORY, orders(), &config(), rules, UNCLEAN, Time::ZERO, disk)
-        .expect("it is cut")
+        .expect("recovery truncates the log")
 }
 
 #[test]
 fn before_v2_a_torn_append_leaves_its_first_records() {
     let mut disk = disk();
     let log = small_in_v1(3, &mut disk);
-    assert_eq!(log.batches().len(), 6, "every record is an entry of its own");
+    assert_eq!(log.batches().len(), 6, "every record is a separate entry");
     let path = format!("{LOG_DIRECTORY}/orders-0/00000000000000000000.log");
     let whole = disk.read_path(&path).expect("the segment");
     let size = log.batches()[0].size as usize;
@@ -434,7 +434,7 @@ fn before_v2_recovery_ends_at_the_first_damaged_entry() {
         let mut disk = disk.clone();
         let file = "orders-0/00000000000000000000.log".into();
         assert!(disk.fault(DiskFault::Rot { file, position }));
-        // Until somebody checks it, it is handed out as it is.
+        // After a clean shutdown, the log opens without validating the damaged entry.
         let known = Known { clean: true, ..UNCLEAN };
         let rules = rules("0.10.2.2");
         let unchecked = PartitionLog::open(
@@ -449,14 +449,14 @@ fn before_v2_recovery_ends_at_the_first_damaged_entry() {
         assert!(unchecked.is_ok(), "byte {position}");
         let offset_rots = position < 2 * size + 8;
         let (log, _) = open_in_v1(&mut disk);
-        // The CRC does not cover the offset: what a wrong one does not put before the entries it follows is taken.
+        // The CRC does not cover the offset, so a wrong offset is accepted unless it is below those of earlier entries.
         assert!(log.batches().len() == 2 || offset_rots, "byte {position}");
         assert_eq!(log.batches()[..2], small_in_v1(1, &mut log_support::disk()).batches()[..2]);
     }
 }
 
 #[test]
-fn before_v2_a_damaged_entry_is_read_as_it_stands() {
+fn before_v2_a_damaged_entry_is_read_unchecked() {
     let mut disk = disk();
     let log = small_in_v1(3, &mut disk);
     let size = i64::from(log.batches()[0].size);
@@ -464,15 +464,16 @@ fn before_v2_a_damaged_entry_is_read_as_it_stands() {
         let mut disk = disk.clone();
         let file = "orders-0/00000000000000000000.log".into();
         assert!(disk.fault(DiskFault::Rot { file, position }));
-        let read =
-            log.read(Offset(1), Offset(6), u32::MAX, true, &mut disk).expect("a broker does not check");
+        let read = log
+            .read(Offset(1), Offset(6), u32::MAX, true, &mut disk)
+            .expect("a read does not validate batches");
         assert_eq!(read.len(), 5);
         assert!(read[0].is_valid() && !read[1].is_valid() && read[2].is_valid(), "byte {position}");
     }
 }
 
 #[test]
-fn before_v2_the_index_is_built_anew_entry_by_entry() {
+fn before_v2_the_index_is_rebuilt_entry_by_entry() {
     let mut disk = disk();
     let config = TopicConfig { index_interval_bytes: 50, ..config() };
     let rules = rules("0.10.2.2");
@@ -491,15 +492,15 @@ fn before_v2_the_index_is_built_anew_entry_by_entry() {
     assert_eq!(
         entries(&disk),
         [(2, 2 * size), (4, 4 * size)],
-        "an append has one entry, of its first offset"
+        "an append adds one index entry, for its first offset"
     );
     disk.end_of_life();
     PartitionLog::open(LOG_DIRECTORY, orders(), &config, rules, UNCLEAN, Time::ZERO, &mut disk)
-        .expect("sound");
+        .expect("the log opens");
     assert_eq!(entries(&disk), [(2, 2 * size), (4, 4 * size)]);
     let tight = TopicConfig { index_interval_bytes: 0, ..config };
     disk.end_of_life();
     PartitionLog::open(LOG_DIRECTORY, orders(), &tight, rules, UNCLEAN, Time::ZERO, &mut disk)
-        .expect("sound");
+        .expect("the log opens");
     assert_eq!(entries(&disk), [(1, size), (2, 2 * size), (3, 3 * size), (4, 4 * size), (5, 5 * size)]);
 }

@@ -1,4 +1,4 @@
-//! Transactions in a partition's log: what is open, what was aborted, and the files that say so, beside Kafka's own.
+//! Tests transactions in a partition's log: open and aborted transactions, and their files, compared with real Kafka's.
 
 use crate::log_support::{batch, config, disk, new_log, orders, rules, vector, write};
 use kafka::disk::Disk;
@@ -23,7 +23,7 @@ const UNCLEAN: Known = Known { clean: false, ..CLEAN };
 fn open(partition: TopicPartition, release: &str, known: Known, disk: &mut SimDisk) -> PartitionLog {
     let rules = rules(release);
     let opened = PartitionLog::open(LOG_DIRECTORY, partition, &config(), rules, known, Time::ZERO, disk);
-    opened.expect("sound").0
+    opened.expect("the log opens").0
 }
 
 fn append(log: &mut PartitionLog, batch: RecordBatch, disk: &mut SimDisk) -> Result<Offset, LogError> {
@@ -32,7 +32,7 @@ fn append(log: &mut PartitionLog, batch: RecordBatch, disk: &mut SimDisk) -> Res
     Ok(appended.header.base_offset)
 }
 
-/// A producer writes a record in a transaction.
+/// Appends one transactional record of a producer.
 fn send(
     log: &mut PartitionLog,
     producer: (i64, i16),
@@ -60,7 +60,7 @@ fn aborted(first_offset: i64, producer_id: i64) -> AbortedTransaction {
     AbortedTransaction { first_offset: Offset(first_offset), producer_id }
 }
 
-/// Everything that a log says of its transactions, with this high watermark.
+/// Returns a log's last stable offset for this high watermark, its open transactions and its aborted transactions.
 fn seen(
     log: &PartitionLog,
     high_watermark: i64,
@@ -70,7 +70,7 @@ fn seen(
     (log.last_stable_offset(Offset(high_watermark)), open, aborted)
 }
 
-/// Kafka's directories.
+/// The log directories recorded from real Kafka: the release and the case.
 const RECORDED: [(&str, &str); 6] = [
     ("0.11.0.3", "abort"),
     ("0.11.0.3", "open-transaction-holds-back"),
@@ -82,7 +82,9 @@ const RECORDED: [(&str, &str); 6] = [
 
 fn recorded(release: &str, case: &str) -> Vec<(String, Vec<u8>)> {
     let directory = vector(&format!("log-dir-transactions/{release}/{case}-0"));
-    let files = std::fs::read_dir(directory).expect("committed").map(|entry| entry.expect("readable").path());
+    let files = std::fs::read_dir(directory)
+        .expect("the test vector exists")
+        .map(|entry| entry.expect("readable").path());
     let name = |path: &std::path::Path| path.file_name().expect("a file").to_string_lossy().into_owned();
     let mut files: Vec<_> =
         files.map(|path| (name(&path), std::fs::read(&path).expect("readable"))).collect();
@@ -90,7 +92,7 @@ fn recorded(release: &str, case: &str) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// Every batch as it was sent: markers are built anew.
+/// Returns every recorded batch as it was sent, with its leader epoch. Markers are rebuilt.
 fn sent(release: &str, case: &str) -> Vec<(LeaderEpoch, RecordBatch)> {
     let partition = TopicPartition::new(case, 0);
     let mut disk = disk();
@@ -99,7 +101,9 @@ fn sent(release: &str, case: &str) -> Vec<(LeaderEpoch, RecordBatch)> {
         write(&mut disk, &format!("{LOG_DIRECTORY}/{partition}/{name}"), &bytes);
     }
     let log = open(partition, release, CLEAN, &mut disk);
-    let batches = log.read(Offset::ZERO, log.end_offset(), u32::MAX, true, &mut disk).expect("in the log");
+    let batches = log
+        .read(Offset::ZERO, log.end_offset(), u32::MAX, true, &mut disk)
+        .expect("the offset is in the log");
     let as_sent = |batch: RecordBatch| {
         let BatchHeader { producer_id, producer_epoch, max_timestamp, .. } = batch.header;
         let marker = ControlRecord::of(&batch)
@@ -127,7 +131,8 @@ fn the_same_appends_give_kafkas_files() {
                 log = open(partition, release, UNCLEAN, &mut disk);
                 life = epoch;
             }
-            log.append_as_leader(batch, epoch, Time::ZERO, Timestamp(1), &mut disk).expect("in order");
+            log.append_as_leader(batch, epoch, Time::ZERO, Timestamp(1), &mut disk)
+                .expect("the append succeeds");
         }
         log.close(Time::ZERO, &mut disk).expect("no fault");
         let files = recorded(release, case);
@@ -136,19 +141,26 @@ fn the_same_appends_give_kafkas_files() {
             assert_eq!(ours.as_deref(), Some(&bytes[..]), "{release} {case}/{name}");
         }
         let ours = disk.paths().into_iter().filter(|path| path.contains(&format!("/{partition}/")));
-        assert_eq!(ours.count(), files.len() + 1, "{release} {case}: its epochs are left out");
+        assert_eq!(
+            ours.count(),
+            files.len() + 1,
+            "{release} {case}: the recording omits only the leader epoch checkpoint"
+        );
     }
 }
 
 #[test]
-fn records_of_coordinators_have_kafkas_bytes() {
+fn transaction_log_records_are_encoded_as_in_kafka() {
     for (release, version) in [("0.11.0.3", 0), ("2.8.2", 0), ("4.4.0", 1)] {
         let batches = sent(release, "__transaction_state");
         assert!(batches.len() > 50);
         for record in batches.iter().flat_map(|(_, batch)| batch.records()) {
-            let record = record.expect("Kafka wrote it");
+            let record = record.expect("data written by Kafka can be decoded");
             let (key, value) = (record.key.expect("a key"), record.value.expect("a value"));
-            assert_eq!(write_key(&read_key(&key).expect("a key").expect("of an id")), key);
+            assert_eq!(
+                write_key(&read_key(&key).expect("a key").expect("the key has a transactional id")),
+                key
+            );
             let read = TransactionLogValue::read(&value).expect("a value");
             let order = HashOrder::of_transactions(&Era::parse(release).expect("a release"));
             assert_eq!(read.write_in(version, order), value, "{release}");
@@ -157,14 +169,14 @@ fn records_of_coordinators_have_kafkas_bytes() {
 }
 
 #[test]
-fn a_transaction_holds_readers_back_until_its_marker_is_committed() {
+fn a_transaction_holds_back_the_last_stable_offset_until_its_marker_is_committed() {
     let mut disk = disk();
     let mut log = new_log("3.9.2", &config(), &mut disk);
     let (one, two) = ((7, 0), (8, 0));
-    append(&mut log, batch(2, "plain", 1), &mut disk).expect("room");
-    send(&mut log, one, 0, &mut disk).expect("new");
-    send(&mut log, two, 0, &mut disk).expect("new");
-    send(&mut log, one, 1, &mut disk).expect("next");
+    append(&mut log, batch(2, "plain", 1), &mut disk).expect("the append succeeds");
+    send(&mut log, one, 0, &mut disk).expect("the producer's first batch is accepted");
+    send(&mut log, two, 0, &mut disk).expect("the producer's first batch is accepted");
+    send(&mut log, one, 1, &mut disk).expect("the next batch is accepted");
     assert_eq!(seen(&log, 1), (Offset(1), vec![(7, 0, Offset(2)), (8, 0, Offset(3))], vec![]));
     assert_eq!(log.open_transaction(8), Some(Offset(3)));
     assert_eq!(log.open_transaction(9), None);
@@ -186,10 +198,10 @@ fn a_transaction_holds_readers_back_until_its_marker_is_committed() {
 }
 
 #[test]
-fn who_is_out_of_date_is_refused() {
+fn stale_producer_and_coordinator_epochs_are_rejected() {
     let mut disk = disk();
     let mut log = new_log("3.9.2", &config(), &mut disk);
-    send(&mut log, (7, 1), 0, &mut disk).expect("new");
+    send(&mut log, (7, 1), 0, &mut disk).expect("the producer's first batch is accepted");
     let refused = |error| Err(LogError::Sequence(error));
     let plain = records::numbered(&batch(1, "plain", 1), (7, 1), 1);
     assert_eq!(append(&mut log, plain, &mut disk), refused(KafkaError::InvalidTxnState));
@@ -200,17 +212,17 @@ fn who_is_out_of_date_is_refused() {
     assert_eq!(send(&mut log, (7, 1), 1, &mut disk), refused(KafkaError::InvalidProducerEpoch));
     assert_eq!(send(&mut log, (7, 2), 1, &mut disk), refused(KafkaError::OutOfOrderSequenceNumber));
     assert_eq!(send(&mut log, (7, 2), 0, &mut disk), Ok(Offset(2)));
-    // A newer epoch joins what is open.
+    // A batch with a newer producer epoch joins the open transaction.
     assert_eq!(send(&mut log, (7, 3), 0, &mut disk), Ok(Offset(3)));
     assert_eq!(log.open_transactions().collect::<Vec<_>>(), [(7, 3, Offset(2))]);
 
     let mut old = new_log("2.4.0", &config(), &mut disk);
-    end(&mut old, (7, 2), ABORT, &mut disk).expect("nothing is known");
+    end(&mut old, (7, 2), ABORT, &mut disk).expect("a marker of an unknown producer is accepted");
     assert_eq!(send(&mut old, (7, 2), 1, &mut disk), refused(KafkaError::UnknownProducerId));
 }
 
 #[test]
-fn a_group_coordinator_counts_no_sequence() {
+fn the_offsets_topic_does_not_check_sequence_numbers() {
     let mut disk = disk();
     let partition = TopicPartition::new("__consumer_offsets", 0);
     let (settings, rules) = (config(), rules("2.8.2"));
@@ -222,14 +234,14 @@ fn a_group_coordinator_counts_no_sequence() {
     assert_eq!(send(&mut log, (7, 0), 0, &mut disk), Err(refused));
 }
 
-/// Two segments: an abort in the first, one in the second, and a transaction that is open.
+/// Builds a log of two segments, with an aborted transaction in each, and one open transaction.
 fn two_segments(disk: &mut SimDisk) -> PartitionLog {
     let settings = kafka::config::TopicConfig { segment_bytes: 350, ..config() };
     let mut log = new_log("3.9.2", &settings, disk);
     for round in 0..2 {
-        send(&mut log, (7, 0), round, disk).expect("next");
-        end(&mut log, (7, 0), ABORT, disk).expect("open");
-        send(&mut log, (8, 0), round, disk).expect("next");
+        send(&mut log, (7, 0), round, disk).expect("the next batch is accepted");
+        end(&mut log, (7, 0), ABORT, disk).expect("the transaction is open");
+        send(&mut log, (8, 0), round, disk).expect("the next batch is accepted");
     }
     assert_eq!(log.segments().map(|segment| segment.base).collect::<Vec<_>>(), [Offset(0), Offset(4)]);
     log
@@ -238,11 +250,11 @@ fn two_segments(disk: &mut SimDisk) -> PartitionLog {
 fn indexes(disk: &SimDisk) -> Vec<(String, usize)> {
     let paths = disk.paths().into_iter().filter(|path| path.ends_with(transaction_index::SUFFIX));
     let name = |path: &str| path.rsplit('/').next().expect("a name").trim_start_matches('0').to_owned();
-    paths.map(|path| (name(&path), disk.read_path(&path).expect("listed").len())).collect()
+    paths.map(|path| (name(&path), disk.read_path(&path).expect("a listed file exists").len())).collect()
 }
 
 #[test]
-fn a_crash_a_cut_and_a_deletion_leave_what_is_in_the_log() {
+fn transaction_state_matches_the_log_after_a_crash_a_truncation_and_a_deletion() {
     let mut disk = disk();
     let mut log = two_segments(&mut disk);
     let before = seen(&log, 6);
@@ -258,7 +270,7 @@ fn a_crash_a_cut_and_a_deletion_leave_what_is_in_the_log() {
         let opened = open(orders(), "3.9.2", known, &mut disk);
         assert_eq!((seen(&opened, 6), bytes(&disk)), (before.clone(), files.clone()));
     }
-    // An index that cannot be is written again.
+    // A corrupt transaction index is rebuilt.
     write(&mut disk, &format!("{LOG_DIRECTORY}/orders-0/00000000000000000004.txnindex"), &[1; 20]);
     let opened = open(orders(), "3.9.2", CLEAN, &mut disk);
     assert_eq!((seen(&opened, 6), bytes(&disk)), (before, files));
@@ -270,19 +282,19 @@ fn a_crash_a_cut_and_a_deletion_leave_what_is_in_the_log() {
     log.truncate_to(Offset(4), true, &mut disk).expect("no fault");
     let open_then = vec![(7, 0, Offset(3)), (8, 0, Offset(2))];
     assert_eq!(seen(&log, 4), (Offset(2), open_then, vec![aborted(0, 7)]));
-    assert_eq!(indexes(&disk).len(), 4, "an empty one stays; the follower has two");
+    assert_eq!(indexes(&disk).len(), 4, "an emptied index stays, and the follower has two");
     log.truncate_to(Offset(1), true, &mut disk).expect("no fault");
     assert_eq!(seen(&log, 1), (Offset(0), vec![(7, 0, Offset(0))], vec![]));
 
-    follower.advance_start_offset(Offset(5), &mut disk).expect("in the log");
-    assert_eq!(follower.last_stable_offset(Offset(6)), Offset(5), "readers begin at the start of the log");
+    follower.advance_start_offset(Offset(5), &mut disk).expect("the offset is in the log");
+    assert_eq!(follower.last_stable_offset(Offset(6)), Offset(5), "never below the log start offset");
     follower.delete_old_segments(&mut disk).expect("no fault");
     assert_eq!(follower.aborted_transactions(Offset(0), Offset(6)), [aborted(3, 7)]);
     follower.truncate_fully_and_start_at(Offset(9), &mut disk).expect("no fault");
     assert_eq!(seen(&follower, 9), (Offset(9), vec![], vec![]));
 }
 
-/// A follower that has copied all.
+/// Returns a follower that has replicated the whole log.
 fn new_follower(leader: &PartitionLog, disk: &mut SimDisk) -> PartitionLog {
     let partition = TopicPartition::new("copy", 0);
     let settings = leader.config().clone();
@@ -291,24 +303,27 @@ fn new_follower(leader: &PartitionLog, disk: &mut SimDisk) -> PartitionLog {
     let mut follower = made.expect("no fault");
     while follower.end_offset() < leader.end_offset() {
         let from = follower.end_offset();
-        for batch in leader.read(from, leader.end_offset(), u32::MAX, true, disk).expect("in the log") {
-            follower.append_as_follower(&batch, Time::ZERO, disk).expect("next");
+        for batch in
+            leader.read(from, leader.end_offset(), u32::MAX, true, disk).expect("the offset is in the log")
+        {
+            follower.append_as_follower(&batch, Time::ZERO, disk).expect("the next batch is accepted");
         }
     }
     follower
 }
 
 #[test]
-fn the_silent_are_forgotten_but_for_open_transactions() {
-    // After a marker alone, after a marker and a record, with an open transaction, with a plain record.
+fn idle_producers_expire_unless_they_have_an_open_transaction() {
+    // Producer 6 has only a marker, 7 a record and a marker, 8 an open transaction, and 9 a non-transactional record.
     let known_after = |release, since| {
         let mut disk = disk();
         let mut log = new_log(release, &config(), &mut disk);
-        end(&mut log, (6, 1), ABORT, &mut disk).expect("new");
-        send(&mut log, (7, 0), 0, &mut disk).expect("new");
-        end(&mut log, (7, 0), COMMIT, &mut disk).expect("open");
-        send(&mut log, (8, 0), 0, &mut disk).expect("new");
-        append(&mut log, records::numbered(&batch(1, "plain", 1_500), (9, 0), 0), &mut disk).expect("new");
+        end(&mut log, (6, 1), ABORT, &mut disk).expect("the producer's first batch is accepted");
+        send(&mut log, (7, 0), 0, &mut disk).expect("the producer's first batch is accepted");
+        end(&mut log, (7, 0), COMMIT, &mut disk).expect("the transaction is open");
+        send(&mut log, (8, 0), 0, &mut disk).expect("the producer's first batch is accepted");
+        append(&mut log, records::numbered(&batch(1, "plain", 1_500), (9, 0), 0), &mut disk)
+            .expect("the producer's first batch is accepted");
         log.forget(Offset::ZERO, Some(Timestamp(since)));
         log.producers().known().keys().copied().collect::<Vec<_>>()
     };
@@ -321,13 +336,13 @@ fn the_silent_are_forgotten_but_for_open_transactions() {
 }
 
 #[test]
-fn a_marker_alone_is_a_transaction_up_to_2_7() {
+fn a_marker_without_records_counts_as_a_transaction_up_to_2_7() {
     for (release, counts) in [("2.7.1", true), ("2.8.0", false)] {
         let mut disk = disk();
         let mut log = new_log(release, &config(), &mut disk);
-        append(&mut log, batch(1, "plain", 1), &mut disk).expect("room");
-        end(&mut log, (7, 0), ABORT, &mut disk).expect("new");
-        append(&mut log, batch(1, "plain", 1), &mut disk).expect("room");
+        append(&mut log, batch(1, "plain", 1), &mut disk).expect("the append succeeds");
+        end(&mut log, (7, 0), ABORT, &mut disk).expect("the producer's first batch is accepted");
+        append(&mut log, batch(1, "plain", 1), &mut disk).expect("the append succeeds");
         assert_eq!(log.aborted_transactions(Offset(0), Offset(3)).len(), usize::from(counts), "{release}");
         assert_eq!(indexes(&disk).len(), usize::from(counts), "{release}");
         assert_eq!(log.last_stable_offset(Offset(3)), Offset(3));

@@ -1,5 +1,5 @@
-//! Clients on the other side of 0.11 than their brokers: what they send and read is converted (KIP-98), and everybody who
-//! watches knows the records all the same.
+//! Tests clients from before 0.11 with brokers from 0.11 on, and the reverse. Records are converted between message
+//! formats (KIP-98), and the checkers and the story must still identify them.
 
 use trial::scenario::parse::parse;
 use trial::scenario::report::story;
@@ -8,7 +8,7 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::{Ready, validate};
 use trial::trace::Zoom;
 
-/// Sends of one record and of several, a reader that begins in the middle of what was sent together, a failover.
+/// Sends single and multiple records, starts a consumer in the middle of a batch, and causes a failover.
 const STEPS: &str = r#"
     { "produce": { "to": "orders-0", "value": "m1" } },
     { "run_until": { "acked": "m1" } },
@@ -28,7 +28,7 @@ const STEPS: &str = r#"
 "#;
 
 fn ready(brokers: &str, clients: &str, topic: &str) -> Ready {
-    // Brokers before 0.11 know no producer ids, and a producer that is idempotent by default sends them nothing.
+    // Brokers before 0.11 have no producer ids, so a producer that is idempotent by default cannot send to them.
     let told = (brokers, clients) == ("0.10.2.2", "3.9.2");
     let idempotence = if told { r#", "enable.idempotence": false"# } else { "" };
     let text = format!(
@@ -55,7 +55,7 @@ fn ready(brokers: &str, clients: &str, topic: &str) -> Ready {
         .unwrap_or_else(|problem| panic!("{}", problem.render(false)))
 }
 
-/// The story of the run, in which nothing may be wrong.
+/// Runs the scenario, asserts that it completes without a violation, and returns its story.
 fn told(brokers: &str, clients: &str, topic: &str) -> String {
     let ready = ready(brokers, clients, topic);
     let result =
@@ -79,8 +79,8 @@ fn clients_of_any_release_work_with_brokers_of_any() {
 }
 
 #[test]
-fn the_story_knows_what_was_converted() {
-    // A log in v2 has one batch of three records, whatever its readers are given.
+fn the_story_identifies_converted_records() {
+    // A v2 log has one batch of three records, whichever format its consumers receive.
     let story = told("2.8.2", "0.10.2.2", "");
     for line in ["reads m1@0 from broker-0", "reads m2..m4@0 from broker-0", "consumer-2    reads m2..m4@0"] {
         assert!(story.contains(line), "{line}\n{story}");
@@ -95,18 +95,18 @@ fn the_story_knows_what_was_converted() {
 }
 
 #[test]
-fn what_can_never_work_together_is_refused() {
+fn incompatible_releases_are_rejected() {
     for (era, eras, said) in [
-        ("3.9", r#""broker-1": "4.0""#, "broker-1 runs 4.0.2, which does not know ZooKeeper"),
+        ("3.9", r#""broker-1": "4.0""#, "broker-1 runs 4.0.2, which does not support ZooKeeper"),
         (
             "0.10.2",
             r#""clients": "4.4""#,
-            "producer-1 runs 4.4.0, and cannot speak with broker-0, which runs 0.10.2.2",
+            "producer-1 runs 4.4.0, which is not compatible with broker-0, which runs 0.10.2.2",
         ),
         (
             "4.4",
             r#""clients": "0.10.2""#,
-            "producer-1 runs 0.10.2.2, and cannot speak with broker-0, which runs 4.4.0",
+            "producer-1 runs 0.10.2.2, which is not compatible with broker-0, which runs 4.4.0",
         ),
     ] {
         let text = format!(

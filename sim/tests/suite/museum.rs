@@ -1,5 +1,6 @@
-//! The museum: every flaw of the list is one that its scenario shows and its rule mends (`scenarios` looks whether one is
-//! missing); the book goes on where it ended; and what is no book gets one clear error.
+//! Tests the bug catalogue (`trial museum`). Every listed bug is shown by its scenario and fixed by its rule (the
+//! `scenarios` test checks for missing bugs). A run continues the counts in the results file, and an invalid results
+//! file gets one clear error.
 
 use crate::pages;
 use kafka::era::{Era, Release};
@@ -26,7 +27,7 @@ fn ready(scenario: &str) -> Ready {
 }
 
 #[test]
-fn every_flaw_is_what_its_scenario_shows() {
+fn every_listed_bug_is_shown_by_its_scenario() {
     for flaw in FLAWS {
         let (with, without) = flaw.releases();
         let ready = ready(flaw.scenario);
@@ -43,14 +44,14 @@ fn every_flaw_is_what_its_scenario_shows() {
 }
 
 #[test]
-fn a_planted_mistake_is_found_by_a_trial_that_is_well_without_it() {
+fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
     let newest = *Wing::Replication.rungs().last().expect("there are releases");
     assert!(mutations().len() > 10);
     let catches = (0..150).filter_map(|trial| found_by(newest, "acked-at-once", trial));
     let (line, fails_by) =
         catches.into_iter().next().expect("records that are acknowledged too early are lost");
     assert!(line.to_string().contains("rule=planted=acked-at-once") && !fails_by.is_empty());
-    // Where nothing is left out nothing is found.
+    // Without a planted bug, nothing is found.
     assert!((0..40).all(|trial| found_by(newest, "none", trial).is_none()));
 }
 
@@ -59,19 +60,19 @@ fn book() -> Book {
 }
 
 #[test]
-fn the_page_shows_the_book() {
+fn the_museum_page_shows_the_results_file() {
     let book = book();
     let is_stale = |(wing, release): &(Wing, Release)| {
         book.rung(*wing, *release).is_some_and(|rung| rung.fingerprint != fingerprint(*wing, *release))
     };
     let all = Wing::ALL.into_iter().flat_map(|wing| wing.rungs().into_iter().map(move |rung| (wing, rung)));
     let museum = Museum { book: &book, stale: all.filter(is_stale).collect() };
-    // Links of the table start at the root of the repository.
+    // The table's links are relative to the root of the repository.
     let table = museum.markdown().replace("](scenarios/", "](../scenarios/");
     pages::part("docs/museum.md", "museum", &table, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Trials and processor time of a profile, over all rungs of its wing.
+/// Returns the number of trials and the processor time of a profile, summed over all releases of its category.
 fn cost(book: &Book, wing: Wing, profile: usize) -> (u64, u64) {
     let profiles = wing.profiles().len() as u64;
     let own = |trials: u64| trials / profiles + u64::from(trials % profiles > profile as u64);
@@ -80,9 +81,9 @@ fn cost(book: &Book, wing: Wing, profile: usize) -> (u64, u64) {
 }
 
 #[test]
-fn the_page_of_speed_has_what_trials_have_cost() {
+fn the_speed_page_shows_the_cost_of_trials() {
     let book = book();
-    let mut table = String::from("| profile | trials | processor time a trial |\n|---|---:|---:|\n");
+    let mut table = String::from("| profile | trials | processor time per trial |\n|---|---:|---:|\n");
     for wing in Wing::ALL {
         for (place, profile) in wing.profiles().iter().enumerate() {
             let (trials, micros) = cost(&book, wing, place);
@@ -99,19 +100,19 @@ fn the_page_of_speed_has_what_trials_have_cost() {
 fn museum(arguments: &[&str], file: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     command.args(["museum", "--file"]).arg(file).args(arguments).env("NO_COLOR", "1");
-    command.output().expect("it runs")
+    command.output().expect("the run starts")
 }
 
-/// The book without the time that trials took.
+/// Returns the text of a results file with all processor times set to zero.
 fn timeless(file: &Path) -> String {
-    let text = std::fs::read_to_string(file).expect("it was written");
+    let text = std::fs::read_to_string(file).expect("the file was written");
     let mut book = Book::parse(&text).unwrap_or_else(|what| panic!("{what}\n{text}"));
     book.rungs.iter_mut().flat_map(|rung| &mut rung.micros).for_each(|micros| *micros = 0);
     book.text()
 }
 
 #[test]
-fn a_run_that_goes_on_comes_to_what_one_run_does() {
+fn a_continued_run_gives_the_same_results_as_a_single_run() {
     let directory = tempfile::tempdir().expect("a directory");
     let (once, twice) = (directory.path().join("once.json"), directory.path().join("twice.json"));
     let run = |trials: &str, jobs: &str, file: &Path| {
@@ -126,39 +127,42 @@ fn a_run_that_goes_on_comes_to_what_one_run_does() {
     let text = run("35", "1", &twice);
     assert_eq!(timeless(&once), timeless(&twice));
     for part in
-        ["KAFKA-13141", "diverging-fetch", "60 trials on one rung: 0 unattributed", "is not explored yet"]
+        ["KAFKA-13141", "diverging-fetch", "60 trials in one release: 0 unattributed", "no trials of "]
     {
         assert!(text.contains(part), "{part}: {text}");
     }
-    // The table alone changes nothing.
-    let before = std::fs::read_to_string(&once).expect("it is there");
+    // Printing the table does not change the results file.
+    let before = std::fs::read_to_string(&once).expect("the file exists");
     let output = museum(&["--format", "markdown"], &once);
-    assert!(output.status.success() && output.stdout.starts_with(b"| flaw |"));
-    assert_eq!(std::fs::read_to_string(&once).expect("it is there"), before);
-    // Another machine makes it stale, and a run counts anew.
-    let book = Book::parse(&before).expect("it is a book");
+    assert!(output.status.success() && output.stdout.starts_with(b"| bug |"));
+    assert_eq!(std::fs::read_to_string(&once).expect("the file exists"), before);
+    // A different fingerprint makes the counts stale, and the next run restarts them from zero.
+    let book = Book::parse(&before).expect("the text is a results file");
     let stale = before.replace(&book.rungs[0].fingerprint, "0123456789abcdef");
-    std::fs::write(&once, stale).expect("it can be written");
+    std::fs::write(&once, stale).expect("the file can be written");
     let output = museum(&[], &once);
     assert!(String::from_utf8_lossy(&output.stdout).contains("* stale"));
-    // Not by fewer trials, unless that is said.
-    let before = std::fs::read_to_string(&once).expect("it is there");
+    // Stale counts are not replaced by fewer trials, unless `--anew` is given.
+    let before = std::fs::read_to_string(&once).expect("the file exists");
     let one = ["--trials", "10", "--era", "2.8.0", "--wing", "replication"];
     let output = museum(&one, &once);
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{said}");
-    for part in ["the 60 trials of 2.8.0 are stale, and 10 would", "`--trials 60`", "`--anew`"] {
+    for part in
+        ["the 60 trials of 2.8.0 are stale, and would be replaced by only 10", "`--trials 60`", "`--anew`"]
+    {
         assert!(said.contains(part), "{part}: {said}");
     }
-    assert_eq!(std::fs::read_to_string(&once).expect("it is there"), before);
+    assert_eq!(std::fs::read_to_string(&once).expect("the file exists"), before);
     let output = museum(&[&one[..], &["--anew"]].concat(), &once);
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(
-        text.contains("counted anew") && text.contains("10 trials on one rung: 0 unattributed"),
+        text.contains("counting restarts from zero")
+            && text.contains("10 trials in one release: 0 unattributed"),
         "{text}"
     );
-    // A mutation that nothing finds is no news to whoever does not ask for mutations.
-    let mut book = Book::parse(&timeless(&once)).expect("it is a book");
+    // A planted bug that no trial found affects the exit code only with `--planted`.
+    let mut book = Book::parse(&timeless(&once)).expect("the text is a results file");
     book.planted.push(Mutation {
         mutation: "found-by-nothing".to_owned(),
         era: "3.9.2".to_owned(),
@@ -166,7 +170,7 @@ fn a_run_that_goes_on_comes_to_what_one_run_does() {
         trials: 100,
         found: None,
     });
-    std::fs::write(&once, book.text()).expect("it can be written");
+    std::fs::write(&once, book.text()).expect("the file can be written");
     assert_eq!(museum(&[], &once).status.code(), Some(0));
     let output = museum(&["--planted", "--trials", "1"], &once);
     let said = String::from_utf8_lossy(&output.stderr);
@@ -174,25 +178,27 @@ fn a_run_that_goes_on_comes_to_what_one_run_does() {
 }
 
 #[test]
-fn what_is_no_book_gets_one_error_and_is_left_as_it_is() {
+fn an_invalid_results_file_gets_one_error_and_is_not_changed() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("museum.json");
     let refused = |arguments: &[&str], file: &Path, said: &str| {
         let output = museum(arguments, file);
-        let error = String::from_utf8_lossy(&output.stderr).into_owned();
+        // Joins the lines of a wrapped error.
+        let error = String::from_utf8_lossy(&output.stderr).replace('│', " ");
+        let error = error.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(output.status.code(), Some(2), "{error}");
         assert!(error.contains(said) && !error.contains("panicked"), "{error}");
     };
     refused(&[], &file, "cannot be read");
     for (text, said) in [
-        ("", "is not a book"),
-        ("{\"grammar\": 7}", "its grammar is 7"),
-        ("{\"grammar\": 1, ", "is not a book"),
+        ("", "is not a results file"),
+        ("{\"grammar\": 7}", "its format version (`grammar`) is 7"),
+        ("{\"grammar\": 1, ", "is not a results file"),
     ] {
-        std::fs::write(&file, text).expect("it can be written");
+        std::fs::write(&file, text).expect("the file can be written");
         refused(&[], &file, said);
         refused(&["--trials", "10"], &file, said);
-        assert_eq!(std::fs::read_to_string(&file).expect("it is there"), text);
+        assert_eq!(std::fs::read_to_string(&file).expect("the file exists"), text);
     }
     refused(&["--trials", "10"], &directory.path().join("nowhere/museum.json"), "cannot be written");
     refused(&["--trials", "10", "--era", "2.8.9"], &file, "2.8.9");

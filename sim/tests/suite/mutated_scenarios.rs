@@ -1,5 +1,5 @@
-//! Scenarios with mistakes in them, made up by proptest: no text makes the parser panic, no scenario that is accepted
-//! makes a run panic or hang, and the schema accepts what the parser accepts.
+//! Tests scenarios with mistakes that proptest generates. No text makes the parser panic, no accepted scenario makes a
+//! run panic or hang, and the schema accepts everything that the parser accepts.
 
 use crate::json_files;
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ use trial::scenario::run::{Budget, first_era, run_within};
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// A mutated scenario may be long: its run is cut here.
+/// Limits the run of a mutated scenario, which may be very long.
 const BUDGET: Budget =
     Budget { events: 30_000, time: kafka::time::Micros(600_000_000), bytes: Budget::MEMORY };
 
@@ -21,13 +21,13 @@ fn scenarios() -> Vec<String> {
     json_files::scenarios().into_iter().map(text).collect()
 }
 
-/// The tokens of a JSON text, white space kept with what it follows.
+/// Splits a JSON text into tokens. Each token keeps the white space that follows it.
 fn tokens(text: &str) -> Vec<String> {
     let token = Regex::new(r#"(?s)("(?:[^"\\]|\\.)*"|[{}\[\],:]|[^\s{}\[\],:"]+)\s*"#).expect("a regex");
     token.find_iter(text).map(|found| found.as_str().to_owned()).collect()
 }
 
-/// One mistake.
+/// One change to the list of tokens.
 #[derive(Clone, Debug)]
 enum Mistake {
     Drop(prop::sample::Index),
@@ -94,7 +94,7 @@ proptest! {
         let checked = parse(Source::of("mutated.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
         if let Ok(value) = serde_json::from_str::<Value>(&text) {
             let accepted = Schema::new().accepts(&value);
-            // Keys that stand twice are gone from `value`: only what is accepted can be compared.
+            // Duplicate keys are lost in `value`, so the schema may accept a file that the parser rejects.
             prop_assert!(accepted || checked.is_err(), "the parser accepts what the schema does not");
         }
         match checked {
@@ -107,14 +107,15 @@ proptest! {
 }
 
 #[test]
-fn the_schema_accepts_every_scenario_and_refuses_what_the_grammar_refuses() {
+fn the_schema_accepts_every_scenario_and_rejects_what_the_parser_rejects() {
     let schema = Schema::new();
     let all = scenarios();
     for text in &all {
         let value: Value = serde_json::from_str(text).expect("scenarios are JSON");
         assert!(schema.accepts(&value), "{text}");
     }
-    let good: Value = serde_json::from_str(&all[0]).expect("scenarios are JSON");
+    let good = include_str!("../../../scenarios/clients/reorder-in-flight.json");
+    let good: Value = serde_json::from_str(good).expect("scenarios are JSON");
     let wrong: &[(&str, Value)] = &[
         ("/steps/0", serde_json::json!({ "kil": "broker-0" })),
         ("/steps/0", serde_json::json!({ "kill": "broker-0", "say": "x" })),
@@ -147,7 +148,7 @@ fn the_schema_accepts_every_scenario_and_refuses_what_the_grammar_refuses() {
     ];
     for (place, value) in wrong {
         let mut bad = good.clone();
-        *bad.pointer_mut(place).unwrap_or_else(|| panic!("{place} is there")) = value.clone();
+        *bad.pointer_mut(place).unwrap_or_else(|| panic!("the scenario has no {place}")) = value.clone();
         assert!(!schema.accepts(&bad), "{place}: {value}");
         let parsed = parse(Source::of("bad.json", &bad.to_string()));
         assert!(parsed.and_then(|parsed| validate(parsed, None, &[])).is_err(), "{place}: {value}");
@@ -167,13 +168,13 @@ fn the_schema_accepts_every_scenario_and_refuses_what_the_grammar_refuses() {
         ("/verdicts/2.8", serde_json::json!({ "loses": ["m1"], "by": "acks=1" })),
     ] {
         let mut other = good.clone();
-        *other.pointer_mut(place).unwrap_or_else(|| panic!("{place} is there")) = value.clone();
+        *other.pointer_mut(place).unwrap_or_else(|| panic!("the scenario has no {place}")) = value.clone();
         assert!(schema.accepts(&other), "{place}: {value}");
         assert!(parse(Source::of("good.json", &other.to_string())).is_ok(), "{place}: {value}");
     }
 }
 
-/// As much of a JSON Schema validator as our schema needs. A keyword that it does not know is a failure.
+/// A JSON Schema validator with only the keywords that our schema uses. It panics on an unknown keyword.
 struct Schema {
     root: Value,
 }
@@ -206,7 +207,7 @@ impl Schema {
             ("allowComments" | "allowTrailingCommas", _) => true,
             ("$ref", _) => {
                 let pointer = wanted.as_str().expect("a reference").trim_start_matches('#');
-                self.fits(self.root.pointer(pointer).expect("what is referred to"), value)
+                self.fits(self.root.pointer(pointer).expect("the reference resolves"), value)
             }
             ("type", _) => match wanted {
                 Value::Array(types) => types.iter().any(|one| is_of(one, value)),
@@ -276,6 +277,6 @@ fn is_of(kind: &Value, value: &Value) -> bool {
         "null" => value.is_null(),
         "integer" => value.is_i64() || value.is_u64(),
         "number" => value.is_number(),
-        other => panic!("{other} is no type"),
+        other => panic!("{other} is not a JSON type"),
     }
 }

@@ -1,4 +1,4 @@
-//! The network: order, connections and their ends, cuts, message rules, bandwidth.
+//! Tests the simulated network: message order, opening and closing connections, cuts, message rules and bandwidth.
 
 use crate::probe::*;
 use kafka::ids::NodeId;
@@ -21,7 +21,7 @@ fn of(api: Option<ApiKey>, side: Side) -> MessageMatch {
 }
 
 #[test]
-fn a_round_trip_takes_two_latencies_and_the_steps_between() {
+fn a_round_trip_takes_two_latencies_plus_processing_time() {
     let mut world = connected(0);
     assert_eq!(when(&world, 1, "connected 2 data"), 10 + 10 + 2000, "start, command, SYN and back");
     let sent = world.now().0;
@@ -32,7 +32,7 @@ fn a_round_trip_takes_two_latencies_and_the_steps_between() {
 }
 
 #[test]
-fn requests_of_one_channel_are_handed_over_one_at_a_time_and_answered_in_order() {
+fn requests_of_one_channel_are_processed_one_at_a_time_and_in_order() {
     let mut world = connected(5);
     order(&mut world, 2, "park");
     for name in ["a", "b", "c"] {
@@ -40,10 +40,10 @@ fn requests_of_one_channel_are_handed_over_one_at_a_time_and_answered_in_order()
     }
     tell(&mut world, 1, "connect 2 7");
     pass(&mut world, 10_000);
-    assert_eq!(log(&world, 2), ["request a from 1"], "b and c wait for the answer to a");
+    assert_eq!(log(&world, 2), ["request a from 1"], "b and c wait for the response to a");
     order(&mut world, 1, "send 2 7 other");
     pass(&mut world, 5_000);
-    assert_eq!(log(&world, 2), ["request a from 1", "request other from 1"], "other channels do not");
+    assert_eq!(log(&world, 2), ["request a from 1", "request other from 1"], "other channels do not wait");
     for _ in 0..4 {
         order(&mut world, 2, "reply");
     }
@@ -56,7 +56,7 @@ fn requests_of_one_channel_are_handed_over_one_at_a_time_and_answered_in_order()
 }
 
 #[test]
-fn a_request_without_an_answer_frees_its_channel() {
+fn a_request_that_expects_no_response_frees_its_channel() {
     let mut world = connected(0);
     order(&mut world, 1, "send0 2 data a");
     order(&mut world, 1, "send 2 data b");
@@ -66,7 +66,7 @@ fn a_request_without_an_answer_frees_its_channel() {
 }
 
 #[test]
-fn jitter_never_reorders_a_channel_but_reorders_across() {
+fn jitter_reorders_across_channels_but_never_within_one() {
     let mut overtaken = false;
     for seed in 1..20 {
         let mut world = connected(seed);
@@ -90,11 +90,11 @@ fn jitter_never_reorders_a_channel_but_reorders_across() {
         let place = |name: String| seen.iter().position(|line| *line == format!("request {name} from 1"));
         overtaken |= (0..20).any(|name| place(format!("o{name}")) < place(format!("d{name}")));
     }
-    assert!(overtaken, "across channels there is no order");
+    assert!(overtaken, "jitter must reorder messages of different channels");
 }
 
 #[test]
-fn nobody_listens() {
+fn connecting_to_a_dead_node_is_refused_or_times_out() {
     let mut world = world(3, 0);
     pass(&mut world, 1000);
     world.kill(NodeId(2));
@@ -108,7 +108,7 @@ fn nobody_listens() {
     let asked = world.now().0;
     order(&mut world, 1, "connect 2 data");
     pass(&mut world, 9_000_000);
-    assert_eq!(log(&world, 1).len(), 2, "a machine without power says nothing");
+    assert_eq!(log(&world, 1).len(), 2, "a machine without power does not respond");
     pass(&mut world, 2_000_000);
     let failed = probe(&world, 1).log.last().unwrap();
     assert_eq!((failed.0.0, failed.1.as_str()), (asked + 10 + 10_000_000, "failed 2 data"));
@@ -137,14 +137,14 @@ fn a_killed_process_breaks_its_connections_and_a_machine_without_power_does_not(
     assert_eq!(log(&other, 1).len(), 1, "half-open");
     other.restart(NodeId(2));
     pass(&mut other, 60_000_000);
-    assert_eq!(log(&other, 1).len(), 1, "still half-open: nobody has said anything");
+    assert_eq!(log(&other, 1).len(), 1, "still half-open, because nothing has been sent");
     order(&mut other, 1, "send 2 data b");
     pass(&mut other, 5_000);
     assert_eq!(log(&other, 1)[1..], ["answer 1 lost", "answer 2 lost", "disconnected 2 data"], "RST");
 }
 
 #[test]
-fn what_was_sent_to_a_machine_without_power_is_sent_again_when_it_is_back() {
+fn data_for_a_machine_without_power_is_retransmitted_when_it_restarts() {
     let mut world = connected(0);
     world.power_off(NodeId(2), Survives::Nothing);
     order(&mut world, 1, "send 2 data a");
@@ -153,11 +153,11 @@ fn what_was_sent_to_a_machine_without_power_is_sent_again_when_it_is_back() {
     world.restart(NodeId(2));
     pass(&mut world, 5_000);
     assert_eq!(log(&world, 1)[1..], ["answer 1 lost", "disconnected 2 data"]);
-    assert!(log(&world, 2).is_empty(), "the new life never sees the old life's connection");
+    assert!(log(&world, 2).is_empty(), "the new incarnation must not see the old connection");
 }
 
 #[test]
-fn the_acceptor_is_told_that_a_peer_is_gone_behind_what_the_peer_sent() {
+fn the_acceptor_sees_a_disconnect_after_the_data_that_the_peer_sent() {
     let mut world = connected(0);
     tell(&mut world, 1, "send 2 data a");
     tell(&mut world, 1, "send 2 data b");
@@ -167,11 +167,11 @@ fn the_acceptor_is_told_that_a_peer_is_gone_behind_what_the_peer_sent() {
     assert_eq!(log(&world, 2), ["request a from 1", "request b from 1", "peer gone"]);
     world.restart(NodeId(1));
     pass(&mut world, 5_000);
-    assert!(log(&world, 1).is_empty(), "answers to an earlier life go nowhere");
+    assert!(log(&world, 1).is_empty(), "responses to an earlier incarnation are discarded");
 }
 
 #[test]
-fn an_opener_that_lost_power_leaves_its_peer_half_open_until_it_is_back() {
+fn a_client_that_lost_power_leaves_its_peer_half_open_until_it_restarts() {
     let mut world = connected(0);
     order(&mut world, 2, "park");
     order(&mut world, 1, "send 2 data a");
@@ -187,7 +187,7 @@ fn an_opener_that_lost_power_leaves_its_peer_half_open_until_it_is_back() {
 }
 
 #[test]
-fn after_a_close_what_was_sent_still_arrives_and_its_answer_goes_nowhere() {
+fn after_a_close_sent_requests_still_arrive_and_their_responses_are_discarded() {
     let mut world = connected(0);
     tell(&mut world, 1, "send 2 data a");
     tell(&mut world, 1, "send 2 data b");
@@ -198,7 +198,7 @@ fn after_a_close_what_was_sent_still_arrives_and_its_answer_goes_nowhere() {
     assert_eq!(
         log(&world, 1)[1..],
         ["answer 1 lost", "answer 2 lost", "answer 3 lost", "connected 2 data"],
-        "no word of the channel it closed itself, and the new one is its own"
+        "a node gets no event for a channel that it closed, and the new connection is separate"
     );
     assert_eq!(log(&world, 2), ["request a from 1", "request b from 1", "peer gone"]);
     order(&mut world, 1, "send 2 data d");
@@ -208,7 +208,7 @@ fn after_a_close_what_was_sent_still_arrives_and_its_answer_goes_nowhere() {
 }
 
 #[test]
-fn a_reset_is_seen_by_both_while_requests_on_their_way_still_arrive() {
+fn a_reset_is_seen_by_both_ends_and_requests_in_flight_still_arrive() {
     let mut world = connected(0);
     tell(&mut world, 1, "send 2 data a");
     pass(&mut world, 500);
@@ -220,12 +220,12 @@ fn a_reset_is_seen_by_both_while_requests_on_their_way_still_arrive() {
     assert!(log(&world, 2).is_empty());
     pass(&mut world, 5_000);
     assert_eq!(log(&world, 2), ["request a from 1", "peer gone"], "late arrival");
-    assert_eq!(log(&world, 1).len(), 3, "and its answer goes nowhere");
+    assert_eq!(log(&world, 1).len(), 3, "the response to the late request is discarded");
     assert_eq!(world.connections(), 0);
 }
 
 #[test]
-fn a_call_of_a_connection_that_is_already_lost_is_answered_before_the_channel_is_told() {
+fn calls_on_a_lost_connection_fail_before_the_disconnect_is_reported() {
     let mut world = connected(0);
     order(&mut world, 1, "send 2 data a");
     world.pause(NodeId(1));
@@ -253,11 +253,11 @@ fn the_acceptor_may_hang_up() {
     pass(&mut world, 5_000);
     let told = &log(&world, 1)[2..];
     assert_eq!(told, ["answer 2 lost", "answer 3 lost", "disconnected 2 data"]);
-    assert_eq!(log(&world, 2), ["request a from 1", "request b from 1"], "c was never handed over");
+    assert_eq!(log(&world, 2), ["request a from 1", "request b from 1"], "c was never delivered");
 }
 
 #[test]
-fn a_process_that_ends_itself_breaks_its_connections() {
+fn a_process_that_exits_breaks_its_connections() {
     let mut world = connected(0);
     order(&mut world, 2, "exit");
     pass(&mut world, 5_000);
@@ -265,11 +265,11 @@ fn a_process_that_ends_itself_breaks_its_connections() {
     order(&mut world, 2, "park");
     world.restart(NodeId(2));
     pass(&mut world, 100);
-    assert_eq!(probe(&world, 2).log.len(), 1, "its memory is new, and it heard nothing while it was down");
+    assert_eq!(probe(&world, 2).log.len(), 1, "the restarted process has logged only its start");
 }
 
 #[test]
-fn what_is_sent_into_a_cut_arrives_after_it_heals_in_order() {
+fn messages_sent_into_a_cut_arrive_in_order_after_it_heals() {
     let mut world = connected(3);
     world.cut(NodeId(1), NodeId(2), false);
     for name in ["a", "b", "c"] {
@@ -293,7 +293,7 @@ fn a_cut_may_have_one_direction() {
     order(&mut world, 1, "send 2 data a");
     pass(&mut world, 100_000);
     assert_eq!((log(&world, 2), log(&world, 1).len()), (vec!["request a from 1"], 1));
-    // The opener gives up: the answer that waits behind the cut finds nobody.
+    // The client closes the connection, so the response that the cut holds back is discarded.
     order(&mut world, 1, "close 2 data");
     world.heal(NodeId(2), NodeId(1));
     pass(&mut world, 100_000);
@@ -302,7 +302,7 @@ fn a_cut_may_have_one_direction() {
 }
 
 #[test]
-fn a_cut_hides_death_until_it_heals() {
+fn a_cut_hides_a_killed_peer_until_it_heals() {
     let mut world = connected(0);
     world.cut(NodeId(1), NodeId(2), true);
     world.kill(NodeId(2));
@@ -324,7 +324,7 @@ fn a_connection_attempt_into_a_cut_fails_late_or_succeeds_when_it_heals() {
     assert_eq!(log(&world, 1), ["failed 2 data", "failed 2 1"]);
     world.heal(NodeId(2), NodeId(1));
     pass(&mut world, 20_000_000);
-    assert_eq!((log(&world, 1).len(), log(&world, 2)), (2, vec!["peer gone"; 2]), "nothing is left of it");
+    assert_eq!((log(&world, 1).len(), log(&world, 2)), (2, vec!["peer gone"; 2]), "both attempts are closed");
     assert_eq!(world.connections(), 0);
     pass(&mut healed, 3_000_000);
     healed.heal(NodeId(2), NodeId(1));
@@ -333,7 +333,7 @@ fn a_connection_attempt_into_a_cut_fails_late_or_succeeds_when_it_heals() {
 }
 
 #[test]
-fn a_held_request_holds_what_follows_on_its_channel_and_nothing_else() {
+fn a_held_request_blocks_only_later_requests_on_its_channel() {
     let mut world = connected(3);
     tell(&mut world, 1, "connect 2 1");
     pass(&mut world, 10_000);
@@ -344,7 +344,7 @@ fn a_held_request_holds_what_follows_on_its_channel_and_nothing_else() {
     }
     pass(&mut world, 1_000_000);
     assert_eq!(log(&world, 2), ["request other from 1"]);
-    // Rule 4: the sender gives up, and what it sent arrives all the same.
+    // The sender closes the connection, but the requests that it sent still arrive.
     order(&mut world, 1, "close 2 data");
     world.remove_message_rule(rule);
     pass(&mut world, 10_000);
@@ -373,7 +373,7 @@ fn responses_can_be_held_delayed_and_dropped() {
     order(&mut world, 1, "send 2 data d");
     pass(&mut world, 50_000);
     assert_eq!(when(&world, 1, "answer 3 c"), sent + 10 + 1000 + 10 + 1000 + 30_000);
-    assert!(when(&world, 1, "answer 4 d") >= when(&world, 1, "answer 3 c"), "what follows is late too");
+    assert!(when(&world, 1, "answer 4 d") >= when(&world, 1, "answer 3 c"), "later responses wait too");
     world.remove_message_rule(delay);
 
     let lost_by = world
@@ -383,20 +383,20 @@ fn responses_can_be_held_delayed_and_dropped() {
     pass(&mut world, 5_000);
     let told = log(&world, 1);
     let lost = ["answer 5 lost", "answer 6 lost", "disconnected 2 data"];
-    assert_eq!(told[told.len() - 3..], lost, "the connection breaks with it");
+    assert_eq!(told[told.len() - 3..], lost, "dropping a response breaks the connection");
     assert_eq!(log(&world, 2).last(), Some(&"peer gone"));
     world.remove_message_rule(lost_by);
 }
 
 #[test]
-fn a_lost_request_breaks_its_connection_and_the_next_one_is_as_good_as_new() {
+fn a_dropped_request_breaks_its_connection_and_a_new_connection_works() {
     let mut world = connected(0);
     let first = MessageMatch { count: Some(1), ..of(Some(ApiKey::Metadata), Side::Request) };
     world.add_message_rule(first, MessageFate::Drop);
     order(&mut world, 1, "send 2 data a");
     order(&mut world, 1, "send 2 data b");
     pass(&mut world, 5_000);
-    assert_eq!(log(&world, 2), ["peer gone"], "neither it nor what follows arrives");
+    assert_eq!(log(&world, 2), ["peer gone"], "neither request arrives");
     assert_eq!(log(&world, 1)[1..], ["answer 1 lost", "answer 2 lost", "disconnected 2 data"]);
     order(&mut world, 1, "connect 2 data");
     pass(&mut world, 5_000);
@@ -435,7 +435,7 @@ fn pushes_come_in_order_with_responses() {
 }
 
 #[test]
-fn bytes_queue_at_a_narrow_link() {
+fn bytes_queue_on_a_link_with_low_bandwidth() {
     let network = NetworkSpec { jitter: Micros::ZERO, bytes_per_second: None, ..NetworkSpec::default() };
     let mut world = world_with(3, 0, network);
     tell(&mut world, 1, "connect 2 data");
@@ -451,16 +451,16 @@ fn bytes_queue_at_a_narrow_link() {
     assert_eq!(
         when(&world, 2, "request b from 1"),
         sent + 10 + 2 * size + 1000,
-        "behind a, though on another channel"
+        "b queues after a, although it is on another channel"
     );
     world.shape_link(NodeId(1), NodeId(2), Some(Micros(5_000)), None, Some(0));
     order(&mut world, 1, "send 2 data c");
     pass(&mut world, 100_000_000);
-    assert_eq!(log(&world, 2).len(), 2, "a bandwidth of nothing lets nothing through");
+    assert_eq!(log(&world, 2).len(), 2, "a bandwidth of 0 lets nothing through");
 }
 
 #[test]
-fn removing_one_message_moves_no_other_latency() {
+fn removing_one_message_does_not_change_the_latency_of_others() {
     for seed in 1..6 {
         let arrivals = |with_other: bool| {
             let mut world = connected(seed);

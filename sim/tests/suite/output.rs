@@ -1,4 +1,4 @@
-//! What commands write: to links and pipes, and with control characters in the user's text.
+//! Tests how commands write their output: to symbolic links and pipes, and with control characters in the user's text.
 
 use super::file_formats::trial_in;
 use std::fs;
@@ -23,7 +23,7 @@ fn words(call: &str) -> Vec<&str> {
 fn no_output_has_control_characters_or_bidirectional_overrides() {
     let folder = tempfile::tempdir().expect("a folder");
     let text = r"a\u001b[2J\u0007\r\u007f\u009b\u061c\u200f\u202e\u2066z";
-    fs::write(folder.path().join("x.json"), SCENARIO.replace("TEXT", text)).expect("it is written");
+    fs::write(folder.path().join("x.json"), SCENARIO.replace("TEXT", text)).expect("the file is written");
     for call in [
         "run x.json --zoom messages",
         "run x.json --format json --zoom story",
@@ -68,11 +68,11 @@ const WRITERS: [(&str, &str); 5] = [
 
 #[test]
 fn output_follows_a_link() {
-    // `museum` takes long, and has no code of its own for links.
+    // `museum` is slow, and has no separate code for links.
     for (call, starts) in WRITERS.into_iter().filter(|(call, _)| !call.starts_with("museum")) {
         let folder = tempfile::tempdir().expect("a folder");
         let at = |name: &str| folder.path().join(name);
-        fs::write(at("x.json"), SCENARIO).expect("it is written");
+        fs::write(at("x.json"), SCENARIO).expect("the file is written");
         fs::create_dir(at("inner")).expect("a folder");
         symlink("inner/link", at("out.json")).expect("a link");
         symlink("target", at("inner/link")).expect("a link");
@@ -94,7 +94,7 @@ fn output_goes_into_a_pipe() {
     for (call, starts) in WRITERS {
         let folder = tempfile::tempdir().expect("a folder");
         let pipe = folder.path().join("out.json");
-        fs::write(folder.path().join("x.json"), SCENARIO).expect("it is written");
+        fs::write(folder.path().join("x.json"), SCENARIO).expect("the file is written");
         assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo starts").success());
         let copy = fs::File::create(folder.path().join("copy")).expect("a file");
         let mut reader = Command::new("cat").arg(&pipe).stdout(copy).spawn().expect("cat starts");
@@ -127,7 +127,7 @@ fn a_diagram_that_is_too_long_for_mermaid_gets_a_warning() {
     for (sentences, is_too_long) in [(1, false), (400, true)] {
         let say = format!(r#"{{ "say": "{}" }},"#, "word ".repeat(30)).repeat(sentences);
         fs::write(folder.path().join("x.json"), SCENARIO.replace(r#"{ "say": "TEXT" },"#, &say))
-            .expect("it is written");
+            .expect("the file is written");
         let (code, diagram, errors) = trial_in(folder.path(), &words("view x.json --format mermaid"));
         assert_eq!(
             (code, diagram.len() > 50_000, errors.contains("maxTextSize")),
@@ -137,7 +137,7 @@ fn a_diagram_that_is_too_long_for_mermaid_gets_a_warning() {
 }
 
 #[test]
-fn a_range_of_releases_in_another_spelling_gets_the_right_one() {
+fn a_misspelt_range_of_releases_gets_a_suggestion() {
     let folder = tempfile::tempdir().expect("a folder");
     let newest = format!("2.8..{}", kafka::era::RELEASES.last().expect("there are releases").line());
     for (given, meant) in [
@@ -161,12 +161,12 @@ fn counting_one_release_again_keeps_the_counts_of_the_others() {
     let no_rung = wing.releases().into_iter().find(|release| wing.rung_of(*release) != Some(*release));
     let no_rung = no_rung.expect("some release changes no rule");
     book.continued(wing, no_rung, "stale").0.trials = 7;
-    book.write(&file).expect("it is written");
+    book.write(&file).expect("the file is written");
     let (code, _, errors) = trial_in(
         folder.path(),
         &words("museum --wing replication --era 3.9 --trials 1 --anew --file m.json"),
     );
     assert_eq!(code, 0, "{errors}");
-    let book = trial::museum::book::Book::read(&file).expect("it is read");
+    let book = trial::museum::book::Book::read(&file).expect("the results file can be read");
     assert_eq!(book.rung(wing, no_rung).map(|rung| rung.trials), Some(7));
 }

@@ -1,4 +1,4 @@
-//! Keys and records without one go where Kafka's own partitioner sends them.
+//! Checks that records with and without a key go to the partitions that Kafka's own partitioner chooses.
 
 use flate2::read::GzDecoder;
 use kafka::producer::partitioner::{Load, murmur2, next_partition, partition_for_key};
@@ -10,14 +10,17 @@ fn vector(name: &str) -> String {
     let bytes = std::fs::read(path).expect("the vectors are part of the repository");
     let mut text = String::new();
     match name.ends_with(".gz") {
-        true => GzDecoder::new(&bytes[..]).read_to_string(&mut text).map(drop).expect("the vector is whole"),
-        false => text = String::from_utf8(bytes).expect("it is text"),
+        true => GzDecoder::new(&bytes[..])
+            .read_to_string(&mut text)
+            .map(drop)
+            .expect("the test vector can be decompressed"),
+        false => text = String::from_utf8(bytes).expect("the bytes are UTF-8"),
     }
     text
 }
 
 fn cases(text: &str) -> impl Iterator<Item = Value> {
-    text.lines().map(|line| serde_json::from_str(line).expect("one object a line"))
+    text.lines().map(|line| serde_json::from_str(line).expect("one JSON object per line"))
 }
 
 fn number(case: &Value, name: &str) -> i32 {
@@ -29,7 +32,7 @@ fn numbers(list: &Value) -> Vec<i32> {
 }
 
 #[test]
-fn a_key_goes_where_kafka_sends_it() {
+fn a_keyed_record_gets_the_same_partition_as_in_kafka() {
     let mut count = 0;
     for case in cases(&vector("murmur2.jsonl.gz")) {
         let hex = case["key"].as_str().expect("a key");
@@ -43,7 +46,7 @@ fn a_key_goes_where_kafka_sends_it() {
 }
 
 #[test]
-fn the_next_partition_without_a_key_is_kafkas() {
+fn a_record_without_a_key_gets_the_same_partition_as_in_kafka() {
     let (mut plain, mut weighed) = (0, 0);
     for case in cases(&vector("builtin-next-partition.jsonl")) {
         let partitions = number(&case, "partitions");

@@ -1,4 +1,5 @@
-//! A search in parts: its sum is the uncut search, whatever becomes of single parts, and the examples of the manual run.
+//! Tests a search that is split into parts. The sum of the parts equals the whole search, even if a part is killed or
+//! repeated, and the manual's examples run.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -19,9 +20,9 @@ fn command(program: &str, directory: &Path) -> Command {
     command
 }
 
-/// All that it prints; it must end with this code.
+/// Runs a command, asserts its exit code, and returns its standard output followed by its standard error.
 fn ends(command: &mut Command, code: i32) -> String {
-    let output = command.output().expect("it starts");
+    let output = command.output().expect("the command starts");
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(code), "{command:?}\n{said}");
     said
@@ -31,7 +32,7 @@ fn trial(directory: &Path, words: &str, code: i32) -> String {
     ends(command(TRIAL, directory).args(words.split(' ')), code)
 }
 
-/// The last line, without what depends on how the search was run.
+/// Parses the JSON summary in the last line, without the fields that depend on how the search was run.
 fn summary(said: &str) -> Value {
     let mut summary: Value = serde_json::from_str(said.lines().last().expect("a line")).expect("JSON");
     let own = ["millis", "interrupted", "parts", "missing_parts", "longest_part_millis"];
@@ -56,12 +57,12 @@ fn the_sum_of_the_parts_is_the_whole_search() {
     for part in [4, 1] {
         trial(here, &format!("{SEARCH} --part {part}/4"), 0);
     }
-    // Nobody reads its log, so it cannot come to its end.
+    // This process blocks before it finishes, because its log output is never read.
     let mut dies = command(TRIAL, here);
     dies.args(SEARCH.split(' ')).args(["--part", "2/4", "--log", "debug"]);
-    let mut dies = dies.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+    let mut dies = dies.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the command starts");
     let head = BufReader::new(dies.stdout.as_mut().expect("a pipe")).lines().next();
-    dies.kill().and_then(|()| dies.wait()).expect("it is killed");
+    dies.kill().and_then(|()| dies.wait()).expect("the process is killed");
     assert!(head.expect("a line").expect("text").ends_with("part 2 of 4"));
     let said = trial(here, "sum", 2);
     assert!(said.contains("ONLY 2 of 4 parts") && said.contains("parts 2-3 of 4 are missing"), "{said}");
@@ -71,19 +72,19 @@ fn the_sum_of_the_parts_is_the_whole_search() {
         trial(here, &format!("{SEARCH} --part {part}/4"), 0);
     }
     let after = files(&found);
-    assert!(before.iter().all(|(name, bytes)| after[name] == *bytes), "what was there is as it was");
+    assert!(before.iter().all(|(name, bytes)| after[name] == *bytes), "existing files must not change");
     std::fs::copy(found.join("part-1-of-4.result"), found.join("part-1-of-4 copy.result")).expect("a copy");
     assert_eq!(summary(&trial(here, "sum --format json", 1)), whole);
     let (plans, of_whole) = (whole["shortest_plans"].as_array().expect("a list"), files(&here.join("whole")));
     assert!(!plans.is_empty());
-    for name in plans.iter().map(|plan| plan["file"].as_str().expect("it was written")) {
+    for name in plans.iter().map(|plan| plan["file"].as_str().expect("the file was written")) {
         assert_eq!(after[name], of_whole[name]);
     }
     trial(here, "run found", 0);
 }
 
 #[test]
-fn parts_that_do_not_belong_together_are_refused() {
+fn parts_of_different_searches_are_rejected() {
     let directory = tempfile::tempdir().expect("a directory");
     let here = directory.path();
     let refused = |words: &str, why: &str| {
@@ -95,7 +96,7 @@ fn parts_that_do_not_belong_together_are_refused() {
         assert!(said.contains(why), "{words}: {said}");
     };
     refused("sum", "found cannot be read");
-    refused("sum .", "no part of a search");
+    refused("sum .", "no finished part of a search");
     trial(here, "explore --trials 1 --part 2/3", 0);
     for (other, why) in [
         ("--era 2.8.0", "--era 2.8.0"),
@@ -110,34 +111,39 @@ fn parts_that_do_not_belong_together_are_refused() {
     refused("explore --trials 1 --part 3/4", "--part K/3");
     trial(here, "explore --trials 2 --part 3/3 --found other", 0);
     let third = here.join("found/part-3-of-3.result");
-    std::fs::rename(here.join("other/part-3-of-3.result"), &third).expect("it is moved");
+    std::fs::rename(here.join("other/part-3-of-3.result"), &third).expect("the file is moved");
     refused("sum", "--trials 2");
-    let text = std::fs::read_to_string(&third).expect("it is there");
+    let text = std::fs::read_to_string(&third).expect("the file exists");
     for (changed, why) in [
         (text.replacen('+', "+0", 1), "was written by trial"),
         (text.replace("\"failing\":0", "\"failing\":1"), "is damaged"),
         (text[..text.len() / 2].to_owned(), "is damaged"),
     ] {
-        std::fs::write(&third, changed).expect("it is written");
+        std::fs::write(&third, changed).expect("the file is written");
         refused("sum", why);
     }
 }
 
-/// The example of the manual that has these words, made small: three parts of a trial each.
+/// Returns the manual's example that contains `with`, reduced to three parts of one trial each.
 #[cfg(unix)]
 fn example(with: &str) -> String {
     let page = include_str!("../../../docs/exploring.md");
-    let block = page.split("```").skip(1).step_by(2).find(|block| block.contains(with)).expect("it is there");
-    let (_language, text) = block.split_once('\n').expect("it has lines");
+    let block = page
+        .split("```")
+        .skip(1)
+        .step_by(2)
+        .find(|block| block.contains(with))
+        .expect("the manual has the example");
+    let (_language, text) = block.split_once('\n').expect("the code block has several lines");
     text.replace("1000000", "3").replace("100", "3").replace("/results/", "")
 }
 
-/// Runs a script once for each index, which a variable tells it; then no part must be missing.
+/// Runs a script once per index, passing the index in `variable`, and asserts that no part is missing.
 #[cfg(unix)]
 fn is_whole_after(script: &str, variable: &str, indexes: std::ops::RangeInclusive<u32>) {
     let directory = tempfile::tempdir().expect("a directory");
     let folder = Path::new(TRIAL).parent().expect("a folder").display();
-    let path = format!("{folder}:{}", std::env::var("PATH").expect("there is one"));
+    let path = format!("{folder}:{}", std::env::var("PATH").expect("PATH is set"));
     for index in indexes {
         let mut shell = command("sh", directory.path());
         ends(shell.args(["-ec", script]).env("PATH", &path).env(variable, index.to_string()), 0);
@@ -158,7 +164,8 @@ fn the_example_for_slurm_runs_every_part() {
 fn the_example_for_kubernetes_runs_every_part() {
     let job = example("completionMode: Indexed");
     assert!(job.contains("completions: 3"));
-    let words = job.lines().find_map(|line| line.trim().strip_prefix("command: ")).expect("it has a command");
+    let words =
+        job.lines().find_map(|line| line.trim().strip_prefix("command: ")).expect("the job has a command");
     let words: Vec<String> = serde_json::from_str(words).expect("a list");
     is_whole_after(&words.join(" "), "JOB_COMPLETION_INDEX", 0..=2);
 }

@@ -19,7 +19,7 @@ use trial::scenario::step::Step;
 use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
-/// What no plan uses, and why.
+/// The verbs that no plan uses, each with the reason.
 const NOT_DRAWN: [(&str, &str); 5] = [
     ("verb say", "it only adds a sentence to the story"),
     ("verb ask", "it only adds a sentence to the story"),
@@ -82,16 +82,17 @@ fn plans_use_every_verb_and_every_client_option() {
             break;
         }
     }
-    assert_eq!(unused, excused, "draw it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
+    assert_eq!(unused, excused, "generate it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
 }
 
-/// Runs the plan of a line as `trial explore` does, then its file as `trial run` does. Both must have the same hash.
+/// Runs the plan of a replay line as `trial explore` does, and then its scenario file as `trial run` does. Both runs
+/// must have the same hash.
 fn replay(words: &str) {
     let asked = line::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
     let (_, plan) = asked.plan_of_its_time();
     let (explored, realised) = realise_to_its_end(&plan, asked.seed, &mut || (), &mut |_| true);
     if explored.unmet.is_some() {
-        // The plan has spent its budget, which a file does not have.
+        // The plan exhausted its budget. A scenario file has no such budget, so the runs cannot be compared.
         return;
     }
     let file = parse(Source::of("found.json", &write(&realised))).and_then(|file| validate(file, None, &[]));
@@ -107,7 +108,7 @@ fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
 }
 
 #[test]
-fn one_line_for_each_flaw_of_the_museum_replays_to_the_same_hash() {
+fn one_line_for_each_bug_of_the_museum_replays_to_the_same_hash() {
     let (book, mut causes, mut lines) = (Book::carried(), BTreeSet::new(), BTreeSet::new());
     for rung in &book.rungs {
         for found in rung.found.iter().filter(|found| causes.insert(&found.cause)) {
@@ -115,11 +116,11 @@ fn one_line_for_each_flaw_of_the_museum_replays_to_the_same_hash() {
                 let numbers = bases.iter().enumerate();
                 numbers.filter_map(move |(base, number)| Some(Place { profile, base, number: (*number)? }))
             });
-            let place = places.next().expect("a flaw that was found has a trial");
+            let place = places.next().expect("a bug that was found has a trial");
             let profile = rung.wing.profiles()[place.profile];
             lines.insert(format!("era={} profile={profile} seed={}", rung.era, place.seed()));
         }
     }
-    assert!(causes.len() > 30, "the museum has {} flaws", causes.len());
+    assert!(causes.len() > 30, "the bug catalogue has only {} bugs", causes.len());
     lines.iter().for_each(|words| replay(words));
 }

@@ -1,14 +1,14 @@
-//! Planted mistakes are noticed: one check of the newest release is left out, and a property breaks within few trials, that
-//! holds in the same trial with the check.
+//! Checks that planted bugs are detected. A planted bug removes one check from the newest release. Within a few trials
+//! a property must be violated that holds in the same trial without the bug.
 //!
-//! Here are those that are found at once. `trial museum --planted --trials N` looks for every one.
+//! These tests cover the bugs that are found quickly. `trial museum --planted --trials N` searches for all of them.
 
 use trial::museum::planted::{found_by, mutations};
 
-/// So many trials, in turn of every profile.
+/// The maximum number of trials per planted bug. The trials cycle through the profiles.
 const TRIALS: u64 = 400;
 
-/// What is found at once, by what it leaves out: on brokers, in logs and elections, by clients, in a quorum.
+/// The planted bugs that are found quickly, in four groups: brokers, logs and elections, clients, and the quorum.
 const ON_BROKERS: &[&str] = &[
     "high-watermark-of-the-fastest",
     "admits-anybody",
@@ -67,26 +67,26 @@ fn all_are_found(mistakes: &[&str]) {
         let planted = all.iter().find(|planted| planted.value.name == *mistake);
         let planted = planted.unwrap_or_else(|| panic!("there is no {mistake}"));
         let found = (0..TRIALS).find_map(|trial| found_by(planted.wing.newest(), mistake, trial));
-        assert!(found.is_some(), "nobody notices {mistake} in {TRIALS} trials");
+        assert!(found.is_some(), "{mistake} was not detected in {TRIALS} trials");
     }
 }
 
 #[test]
-fn checks_of_brokers_are_missed() {
+fn planted_broker_bugs_are_found() {
     all_are_found(ON_BROKERS);
 }
 
 #[test]
-fn checks_of_logs_and_elections_are_missed() {
+fn planted_log_and_election_bugs_are_found() {
     all_are_found(IN_LOGS_AND_ELECTIONS);
 }
 
 #[test]
-fn checks_of_clients_are_missed() {
+fn planted_client_bugs_are_found() {
     all_are_found(BY_CLIENTS);
 }
 
 #[test]
-fn checks_of_a_quorum_are_missed() {
+fn planted_quorum_bugs_are_found() {
     all_are_found(OF_A_QUORUM);
 }

@@ -1,7 +1,7 @@
 //! `trial eras A..B` works for every pair of release lines.
 //!
-//! The report runs stories in one release with rules of the other. The quick tests share that work between the pairs: they run each
-//! line's rules, and each value of each rule, with ZooKeeper and with KRaft.
+//! The report runs stories in one release with rules of the other. Instead of doing that for every pair, the quick
+//! tests run each release line's rules, and each value of each rule, with ZooKeeper and with KRaft.
 
 use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::Rules;
@@ -24,7 +24,8 @@ fn pairs() -> Vec<(Release, Release)> {
     lines.iter().enumerate().flat_map(newer).collect()
 }
 
-/// Runs a random plan with these rules, once with ZooKeeper and once with KRaft. It may violate properties, but must not panic.
+/// Runs a random plan with these rules, once with ZooKeeper and once with KRaft. The run may violate properties, but
+/// must not panic.
 fn run_with_both_control_planes(rules: &[Override], seed: u64) {
     for era in ["3.9", "4.4"] {
         let question = Question::read(era, rules, "everything", &[]).expect("the rules exist");

@@ -1,4 +1,4 @@
-//! Placements equal to those Kafka computed.
+//! Compares replica placements with those that real Kafka computed.
 
 use kafka::admin::placement::{BrokerMetadata, Start, assign_replicas};
 use kafka::era::Era;
@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 #[test]
-fn every_placement_is_the_one_kafka_made() {
+fn every_placement_equals_kafkas() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("vectors/replica-placement/admin-utils.jsonl");
     let text = std::fs::read_to_string(&path).expect("the vectors are part of the repository");
     let era = Era::parse("2.8").expect("a release");
     let mut cases = 0;
     for line in text.lines() {
-        let case: Value = serde_json::from_str(line).expect("one JSON value a line");
+        let case: Value = serde_json::from_str(line).expect("one JSON value per line");
         let number = |name: &str| case[name].as_i64().expect("a number") as i32;
         let brokers: Vec<BrokerMetadata> = case["brokers"]
             .as_array()
@@ -49,7 +49,7 @@ fn every_placement_is_the_one_kafka_made() {
                 let error = match case["error"].as_str() {
                     Some("InvalidPartitionsException") => KafkaError::InvalidPartitions,
                     Some("InvalidReplicationFactorException") => KafkaError::InvalidReplicationFactor,
-                    // Has no code of its own.
+                    // This exception has no error code.
                     Some("AdminOperationException") => KafkaError::UnknownServerError,
                     other => panic!("{}: {other:?}, not {refused:?}", case["id"]),
                 };

@@ -1,5 +1,6 @@
-//! Runs whose outcome depends on a check in front of a coordinator or controller, on the release of the controller, or on a producer
-//! epoch or sequence number close to its limit. The refusals of each API are in `src/broker/cluster_tests/refusals.rs`.
+//! Tests runs whose outcome depends on a request check in front of a coordinator or controller, on the controller's
+//! release, or on a producer epoch or sequence number close to its limit. The rejections of each API are tested in
+//! `src/broker/cluster_tests/refusals.rs`.
 
 use kafka::era::{Era, RELEASES};
 use serde_json::{Value, json};
@@ -11,7 +12,8 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::trace::Zoom;
 
-/// Runs the steps in each release, and demands that all are reached and no property is violated. Returns the last story.
+/// Runs the steps in each release, and asserts that all steps are reached and no property is violated. Returns the last
+/// story.
 fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
     let verdicts: serde_json::Map<_, _> =
         releases.iter().map(|it| ((*it).to_owned(), json!("holds"))).collect();
@@ -119,12 +121,12 @@ fn a_new_coordinator_requests_producer_ids_when_an_epoch_is_exhausted() {
             .concat();
     // With transaction.version 2 the second commit needs the new producer id.
     let told = holds(&["4.0", "4.3"], &cluster, &json!([start.clone(), end.clone()].concat()));
-    assert!(told.contains("1000"), "the new producer id is of a new block\n{told}");
-    // Before that, the second restart of the producer needs it.
+    assert!(told.contains("1000"), "the new producer id must come from a new block\n{told}");
+    // Before transaction.version 2, the producer's second restart needs the new producer id.
     let restart =
         [vec![json!({ "kill": "producer-1" }), json!({ "restart": "producer-1" })], call("init")].concat();
     let told = holds(&["2.8", "3.9"], &cluster, &json!([start, restart.clone(), restart, end].concat()));
-    assert!(told.contains("1000"), "the new producer id is of a new block\n{told}");
+    assert!(told.contains("1000"), "the new producer id must come from a new block\n{told}");
 }
 
 #[test]
@@ -167,7 +169,7 @@ fn with_zookeeper_partitions_are_added_with_the_checks_of_a_broker_from_3_0_on()
     holds(&["3.0", "3.9"], &cluster, &steps);
 }
 
-/// One step of each verb of an operator, and whether it needs ZooKeeper (`Some(true)`) or KRaft (`Some(false)`).
+/// Returns one step for each operator verb, and whether it needs ZooKeeper (`Some(true)`) or KRaft (`Some(false)`).
 fn operator_steps() -> Vec<(Value, Option<bool>)> {
     vec![
         (json!({ "create_topic": { "topic": "new", "partitions": 1, "replication-factor": 2 } }), None),
@@ -193,7 +195,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
 }
 
 #[test]
-fn every_verb_of_an_operator_has_a_step_for_older_controllers() {
+fn every_operator_verb_has_a_step_for_older_controllers() {
     let table = include_str!("../../src/scenario/verbs/mod.rs");
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.split('"').nth(1));
@@ -203,7 +205,7 @@ fn every_verb_of_an_operator_has_a_step_for_older_controllers() {
 }
 
 #[test]
-fn no_verb_of_an_operator_stops_a_broker_when_the_controller_is_older() {
+fn no_operator_verb_stops_a_broker_when_the_controller_is_older() {
     let lines: BTreeSet<String> = RELEASES.iter().map(|release| release.line()).collect();
     for line in &lines {
         let older = Era::parse(line).expect("a release line");
@@ -230,7 +232,7 @@ fn no_verb_of_an_operator_stops_a_broker_when_the_controller_is_older() {
             let mut steps: Vec<Value> = steps.map(|(step, _)| step).collect();
             steps.retain(|step| has_transactions || step.get("describe_transaction").is_none());
             steps.iter_mut().for_each(|step| step["may_miss"] = json!(true));
-            // The controller finishes one operation before the next begins.
+            // Lets the controller finish one operation before the next starts.
             let mut steps: Vec<Value> =
                 steps.into_iter().flat_map(|step| [step, json!({ "run_for": "300ms" })]).collect();
             let alive = ["broker-0", "broker-1", "broker-2"].map(|broker| json!({ "alive": broker }));

@@ -1,8 +1,7 @@
-//! Every value of every rule decides something in some scenario: a rule that no story needs is a rule that nobody has
-//! seen at work.
+//! Checks that every value of every rule affects the run of at least one scenario. Otherwise the value is untested.
 //!
-//! A value is seen to decide in a scenario and an era if another value of the rule, and nothing else changed, makes
-//! another run of it: another hash. So it is not enough that the code asks for the value.
+//! A value decides a scenario in a release if replacing only that value with another value of the rule changes the
+//! run's hash. It is not enough that the code reads the value.
 
 use crate::json_files;
 use kafka::era::Era;
@@ -14,147 +13,155 @@ use trial::scenario::run::run;
 use trial::scenario::validate::Ready;
 
 const NO_GROUP: &str =
-    "no scenario of a group hangs on it; `assignors` compares all values with Kafka's own assignments";
+    "no group scenario depends on it; `assignors` compares all values with Kafka's own assignments";
 
 const NO_MEMBER: &str =
-    "no scenario of a group comes to it; the tests of coordinator and members have a table of each";
+    "no group scenario reaches it; table tests of the coordinator and the members cover each value";
 
-const TOLD_ALONE: &str = "what an application is told changes no run: transactions/transaction-timeout shows it, and tests of producers have a table";
+const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
+     shows it, and the producer has table tests";
 
-/// Values that no scenario shows: (rule, values, why).
+/// The values that no scenario shows: the rule, the values, and the reason.
 const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("earlier-error", &["wrapped", "fenced", "stale", "sends-too"], TOLD_ALONE),
     ("failed-batch", &["last-error", "abortable"], TOLD_ALONE),
     (
         "offsets-of-members",
         &["anybody"],
-        "requests of those releases do not say which member commits, so another value finds nothing to check",
+        "requests of those releases do not identify the committing member, so another value has nothing to check",
     ),
     (
         "fencing",
         &["none"],
-        "requests of those releases name no epoch, so another value finds nothing to compare",
+        "requests of those releases carry no epoch, so another value has nothing to compare",
     ),
     (
         "isr-answer-version",
         &["newer", "same-or-newer"],
-        "while a leader epoch lasts only its leader changes the ISR, so an answer of that epoch is newer than what the leader had when it asked; only KRaft can tell it of its change before the answer",
+        "within a leader epoch only the leader changes the ISR, so a response is always newer than \
+             the leader's state; only KRaft can publish the change before the response",
     ),
     (
         "fenced-follower",
         &["stops"],
-        "up to 2.4 a follower in a new epoch truncates first, and an answer to the fetch or the question of the old epoch is dropped before anybody looks at its error",
+        "up to 2.4 a follower in a new epoch truncates first, and a response from the old epoch is \
+             dropped before its error is read",
     ),
     (
         "follower-out-of-range",
         &["truncates"],
-        "from 2.0.1 on a follower asks for the end of its epoch first and is never out of range in a story",
+        "from 2.0.1 on a follower first requests the end offset of its epoch, and is never out of range in a story",
     ),
     (
         "overtaken-follower",
         &["goes-on"],
-        "where the leader's log begins behind the follower's end both begin anew; the other case is told with the rule swapped",
+        "if the leader's log starts after the follower's log end, both values restart the log; the \
+             other case is shown with the rule overridden",
     ),
     ("follower-reads", &["leader-only"], "consumers of those releases are never sent to a follower"),
     (
         "broker-epoch",
         &["none"],
-        "control requests of those releases name no life of the broker, so another value finds nothing to compare",
+        "control requests of those releases carry no broker epoch, so another value has nothing to compare",
     ),
     (
         "stop-replica",
         &["controller-epoch"],
-        "StopReplica of those releases names no leader epoch, so another value finds nothing to compare",
+        "StopReplica of those releases carries no leader epoch, so another value has nothing to compare",
     ),
     (
         "stop-replica-requests",
         &["grouped-unless-deleted"],
-        "up to 1.0 a broker that shuts down is told of each partition in a batch of its own; several replicas of a broker stop together only when their topic is deleted",
+        "up to 1.0 a stopping broker gets one request per partition; several replicas of a broker \
+             stop together only when their topic is deleted",
     ),
     (
         "epoch-entries",
         &["keeps-first"],
-        "a leader that contradicts its own cache is caught by the truncation of those releases first",
+        "in those releases, truncation happens before a leader can contradict its own epoch cache",
     ),
     (
         "index-entry",
         &["first-offset", "last-offset"],
-        "decides bytes of .index files alone, which a test compares with real ones; batches are found in memory",
+        "it affects only the bytes of .index files, which a test compares with real files; batches \
+             are looked up in memory",
     ),
     (
         "high-watermark-before-cut",
         &["taken", "left"],
-        "the cut follows in the same step, so that nobody reads or is told anything in between",
+        "the truncation follows in the same step, so nothing observes the high watermark in between",
     ),
     (
         "unassigned-replica",
         &["refuses"],
-        "with ZooKeeper an assignment raises the leader epoch: a leader that has not heard of the one refuses the other with the same error",
+        "with ZooKeeper an assignment bumps the leader epoch, so a leader that has not seen the \
+             assignment rejects the fetch with the same error",
     ),
     (
         "preferred-replica",
         &["nobody"],
-        "releases of that value know no replica.selector.class, so that nothing asks for it",
+        "releases with that value have no replica.selector.class, so the rule is never used",
     ),
     (
         "own-isr-write",
         &["recognised"],
-        "no release has it: isr/isr-write-retry-fails tells it with the rule swapped",
+        "no release has it: isr/isr-write-retry-fails shows it with the rule overridden",
     ),
     (
         "unknown-partition",
         &["deleted", "awaited"],
-        "every release has the first, and only random plans come to it: `why` asks what would be with the rule swapped",
+        "every release has the first value, and only random plans reach it; `why` tries the other value",
     ),
     (
         "reelected-leader",
         &["forgets"],
-        "no release has it: isr/reelected-leader-stale-offsets tells it with the rule swapped",
+        "no release has it: isr/reelected-leader-stale-offsets shows it with the rule overridden",
     ),
     (
         "leaving-members",
         &["awaited"],
-        "no release has it: isr/reassignment-ignores-old-replicas tells it with the rule swapped",
+        "no release has it: isr/reassignment-ignores-old-replicas shows it with the rule overridden",
     ),
     (
         "unheard-answer",
         &["begins-anew"],
-        "no release has it: truncation/missed-high-watermark tells it with the rule swapped",
+        "no release has it: truncation/missed-high-watermark shows it with the rule overridden",
     ),
     (
         "static-rejoin",
         &["rebalances"],
-        "no release has it: groups/static-restart-orphans-partition asks what would be with the rule swapped",
+        "no release has it: groups/static-restart-orphans-partition tries it in a what-if",
     ),
     (
         "silent-application",
         &["stays"],
-        "no release has it: groups/stuck-member-blocks-rebalance asks what would be with the rule swapped",
+        "no release has it: groups/stuck-member-blocks-rebalance tries it in a what-if",
     ),
     (
         "missing-member",
         &["awaited"],
-        "no release has it: groups/stuck-member-blocks-rebalance asks what would be with the rule swapped",
+        "no release has it: groups/stuck-member-blocks-rebalance tries it in a what-if",
     ),
     (
         "live-brokers",
         &["ever-told"],
-        "no release has it: isr/stale-live-broker-list tells it with the rule swapped",
+        "no release has it: isr/stale-live-broker-list shows it with the rule overridden",
     ),
     (
         "position-validation",
         &["same-epoch"],
-        "no release has it: truncation/unknown-consumer-epoch tells it with the rule swapped",
+        "no release has it: truncation/unknown-consumer-epoch shows it with the rule overridden",
     ),
     (
         "missed-deletion",
         &["runs"],
-        "up to 1.0 the moments are others, since who holds the znode raises the epoch afterwards; failover/missed-controller-deletion tells it with the rule swapped",
+        "up to 1.0 the timing differs, because the controller bumps the epoch after it creates the \
+             znode; failover/missed-controller-deletion shows it with the rule overridden",
     ),
     (
         "remembered-batches",
         &["one"],
-        "producers of those releases have one batch in flight; producer/five-in-flight tells it with a newer one",
+        "producers of those releases have one batch in flight; producer/five-in-flight shows it with a newer producer",
     ),
     (
         "sticky-assignor",
@@ -179,7 +186,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "failed-commit",
         &["means-out", "may-mean-rebalance", "tells-rebalance", "of-its-generation"],
-        "what an application is told changes no run, and no story has a commit that comes while members join",
+        "the error that an application receives does not change the run, and no story commits while members join",
     ),
     ("heartbeat-while-syncing", &["refused"], NO_MEMBER),
     ("commit-while-syncing", &["state-first", "member-first"], NO_MEMBER),
@@ -195,37 +202,38 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "unanswered-batch",
         &["network-error", "time-out"],
-        "what an application is told changes no run: the stories of producer/timeout-reported-as-network-error show both",
+        "the error that an application receives does not change the run; \
+             producer/timeout-reported-as-network-error shows both values",
     ),
     (
         "isr-from-log",
         &["kept"],
-        "no release has it: quorum/pending-isr-change-lost comes out differently with the rule swapped",
+        "no release has it: quorum/pending-isr-change-lost has a different result with the rule overridden",
     ),
     (
         "eligible-replicas",
         &["assigned"],
-        "no release has it: quorum/empty-eligible-replica-elected comes out differently with the rule swapped",
+        "no release has it: quorum/empty-eligible-replica-elected has a different result with the rule overridden",
     ),
     (
         "last-known-leader",
         &["alive-or-not"],
-        "clusters that 4.0 has formatted keep eligible leader replicas only where an operator wants that, and no story does",
+        "clusters formatted by 4.0 have eligible leader replicas only if an operator enables them, and no story does",
     ),
     (
         "lost-election",
         &["waits-for-its-timeout"],
-        "from 4.0 on a controller asks first whether it would be elected, and then hardly ever loses",
+        "from 4.0 on a controller runs a pre-vote first, and then rarely loses an election",
     ),
     (
         "missing-producer-ids",
         &["nothing"],
-        "brokers of those releases take producer ids from ZooKeeper, and never ask the controller",
+        "brokers of those releases get producer ids from ZooKeeper, and never from the controller",
     ),
     (
         "refused-producer-id",
         &["asks-again"],
-        "brokers of those releases say that they are loading, after which any producer asks again",
+        "brokers of those releases respond that they are loading, after which every producer retries",
     ),
     ("illegal-generation", &["forgets-id", "keeps-id"], NO_MEMBER),
     ("interrupted-sync", &["joins-again", "forgets-generation"], NO_MEMBER),
@@ -233,43 +241,44 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "producer-snapshot",
         &["flushed"],
-        "in those releases a torn snapshot is passed over, and the log is read instead: nobody sees the difference but the disk",
+        "those releases skip a torn snapshot and read the log instead, so only the disk contents differ",
     ),
     (
         "failed-recovery",
         &["no-mark", "clean-mark"],
-        "the disk has to be full just while a broker recovers its logs",
+        "the disk must be full exactly while a broker recovers its logs",
     ),
     (
         "long-topic-name",
         &["fails", "shortened"],
-        "a name of more than 215 letters is wider than the page of a story",
+        "a name of more than 215 characters does not fit the width of a story",
     ),
     (
         "lost-segments",
         &["at-zero", "at-start"],
-        "offsets that were committed are used again below the start of the log, which the recount in tests takes for a mistake",
+        "committed offsets below the log start are reused, which the checkers' recomputation in \
+             tests treats as an error",
     ),
 ];
 
-/// All scenarios; the long one is no story.
+/// Reads all scenarios except the reference run, which is a benchmark.
 fn scenarios() -> Vec<Ready> {
     let mut files = json_files::scenarios();
     files.retain(|file| !file.ends_with("reference.json"));
-    // Most rules are seen at work elsewhere.
+    // The long scenarios come last, because shorter ones show most rules.
     files.sort_by_key(|file| json_files::is_long(file));
-    files.iter().map(|file| parse::read(file, None, &[]).expect("scenarios are right")).collect()
+    files.iter().map(|file| parse::read(file, None, &[]).expect("the scenarios are valid")).collect()
 }
 
-/// A run's hash; none if it was broken off.
+/// Returns a run's hash, or `None` if the run was aborted.
 fn hash(ready: &Ready, era: &Era) -> Option<u64> {
     run(ready, era, 0, false).ok().map(|result| result.hash)
 }
 
-/// What each scenario came to in each of its eras, for all tests here.
+/// Caches the hash of each scenario in each of its releases, for all tests in this file.
 static HASHES: Mutex<BTreeMap<(usize, usize), Option<u64>>> = Mutex::new(BTreeMap::new());
 
-/// The scenarios.
+/// The scenarios in which the tests search for the effect of a rule value.
 struct Seen {
     all: Vec<Ready>,
 }
@@ -280,22 +289,23 @@ impl Seen {
     }
 
     fn hash(&self, scenario: usize, era: usize) -> Option<u64> {
-        let known = HASHES.lock().expect("no test ends in between").get(&(scenario, era)).copied();
+        let known =
+            HASHES.lock().expect("no test panics while holding the lock").get(&(scenario, era)).copied();
         known.unwrap_or_else(|| {
             let new = hash(&self.all[scenario], &self.all[scenario].eras[era]);
-            HASHES.lock().expect("no test ends in between").insert((scenario, era), new);
+            HASHES.lock().expect("no test panics while holding the lock").insert((scenario, era), new);
             new
         })
     }
 
-    /// Where a value decides: scenario and era. Looks at `likely` first.
+    /// Finds a scenario and a release in which a rule value decides. Tries the scenario `likely` first.
     fn decides(&self, rule: &RuleInfo, value: &str, likely: Option<usize>) -> Option<(usize, Era)> {
         let tells = |index: &usize| self.all[*index].scenario().read.iter().any(|read| read == rule.name);
         let (tell, others): (Vec<usize>, Vec<usize>) = (0..self.all.len()).partition(tells);
         self.decides_in(likely.into_iter().chain(tell).chain(others), rule, value)
     }
 
-    /// The same among the scenarios that name the rule, or what has changed it.
+    /// Like `decides`, but searches only the scenarios whose `read` names the rule, or a KIP or issue that changed it.
     fn decides_where_told(&self, rule: &RuleInfo, value: &str) -> Option<(usize, Era)> {
         let is_about = |read: &String| {
             let sources = rule.values.iter().flat_map(|value| value.source.split([' ', ',']));
@@ -336,20 +346,20 @@ fn is_exception(rule: &str, value: &str) -> bool {
 }
 
 #[test]
-fn every_value_of_a_rule_is_seen_to_decide() {
+fn every_rule_value_decides_a_scenario_first_half() {
     all_decide(0);
 }
 
 #[test]
-fn every_value_of_the_other_rules_is_seen_to_decide() {
+fn every_rule_value_decides_a_scenario_second_half() {
     all_decide(1);
 }
 
-/// Looks at every second rule: two tests share the work.
+/// Checks every second rule, so that two tests can share the work.
 fn all_decide(half: usize) {
     let seen = Seen::new();
     let mut never = Vec::new();
-    // What is planted is no release's: `planted.rs` shows each at work. The rules of a quorum have a test of their own.
+    // No release has a planted bug, and `planted.rs` tests those. The quorum rules have a separate test.
     let left_out = [vec!["planted"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
     for rule in rules.skip(half).step_by(2) {
@@ -363,16 +373,16 @@ fn all_decide(half: usize) {
     }
     assert!(
         never.is_empty(),
-        "no scenario shows what these decide; write one, or say why not:\n  {}",
+        "no scenario depends on these values; write one, or add the reason to EXCEPTIONS:\n  {}",
         never.join("\n  ")
     );
 }
 
 #[test]
-fn every_value_of_a_rule_of_a_quorum_decides_where_it_is_told() {
+fn every_quorum_rule_value_decides_a_scenario_that_names_it() {
     let seen = Seen::new();
     let mut never = Vec::new();
-    // Controllers never rest: to look through all scenarios would take minutes.
+    // KRaft controllers are never idle, so searching all scenarios would take minutes.
     let own = |rule: &RuleInfo| quorum::names().contains(&rule.name) && rule.name != "planted-in-quorum";
     for rule in Rules::list().into_iter().filter(own) {
         for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {
@@ -383,13 +393,13 @@ fn every_value_of_a_rule_of_a_quorum_decides_where_it_is_told() {
     }
     assert!(
         never.is_empty(),
-        "no scenario that names them in `read` shows what these decide:\n  {}",
+        "no scenario that names these rules in `read` depends on these values:\n  {}",
         never.join("\n  ")
     );
 }
 
 #[test]
-fn exceptions_name_values_that_there_are_and_say_why() {
+fn exceptions_name_existing_values_and_give_a_reason() {
     let rules = Rules::list();
     for (rule, values, why) in EXCEPTIONS {
         let known = rules.iter().find(|known| known.name == *rule);
@@ -402,7 +412,7 @@ fn exceptions_name_values_that_there_are_and_say_why() {
 }
 
 #[test]
-#[ignore = "looks at every scenario for each exception: slow"]
+#[ignore = "slow: runs every scenario for each exception"]
 fn exceptions_are_still_needed() {
     let seen = Seen::new();
     let mut needless = Vec::new();
@@ -414,5 +424,9 @@ fn exceptions_are_still_needed() {
             }
         }
     }
-    assert!(needless.is_empty(), "these are seen to decide:\n  {}", needless.join("\n  "));
+    assert!(
+        needless.is_empty(),
+        "these values decide a scenario, so remove them from EXCEPTIONS:\n  {}",
+        needless.join("\n  ")
+    );
 }

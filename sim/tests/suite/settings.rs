@@ -1,5 +1,5 @@
-//! The sweep of settings: under both control planes, every setting that `trial help settings` lists changes a run, or
-//! Trial says that it has no effect.
+//! Checks that, with both ZooKeeper and KRaft, every setting that `trial help settings` lists either changes a run or
+//! gets a note that it has no effect.
 //!
 //! `settings/rows.tsv` has a row for each broker, producer and consumer setting, and names one of the small scenarios
 //! of `settings/scenarios.json`. Topic settings are checked against the broker settings that are their defaults.
@@ -18,12 +18,12 @@ use trial::scenario::validate::validate;
 /// The control planes, each with the releases to try: a row runs in the first that has its setting.
 const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft", &["4.4", "3.9"])];
 
-/// The one setting that is checked, and can only repeat what the name of a broker says.
+/// The only setting that is validated but changes nothing: it must repeat the id in the broker's name.
 const ONLY_CHECKED: &str = "broker.id";
 
 fn read(file: &str) -> String {
     let path = format!("{}/tests/suite/settings/{file}", env!("CARGO_MANIFEST_DIR"));
-    std::fs::read_to_string(path).expect("the file is there")
+    std::fs::read_to_string(path).expect("the file exists")
 }
 
 struct Row {
@@ -31,7 +31,7 @@ struct Row {
     name: String,
     value: String,
     scenario: String,
-    /// What the same node is given in both runs.
+    /// Other settings that the same node gets in both runs.
     others: Vec<(String, String)>,
 }
 
@@ -87,7 +87,7 @@ fn every_listed_setting_has_a_row() {
 
 #[test]
 fn a_setting_changes_a_run_unless_trial_warns() {
-    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("it is JSON");
+    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("the text is JSON");
     let mut hashes_without = BTreeMap::new();
     let mut wrong = Vec::new();
     for Row { kind, name, value, scenario, others } in rows() {
@@ -106,15 +106,18 @@ fn a_setting_changes_a_run_unless_trial_warns() {
             set(&mut with, &name, value);
             let has_it =
                 |release: &&&str| default_of(kind, &Era::parse(release).expect("a release"), &name).is_some();
-            // A release without the setting refuses the file.
+            // A release without the setting rejects the file.
             let Some(release) = releases.iter().find(has_it) else { continue };
             let key = (without.to_string(), controller, *release);
             let before =
                 *hashes_without.entry(key).or_insert_with(|| run_in(&without, controller, release).0.hash);
             let (after, notes) = run_in(&with, controller, release);
             let is_about_it = |note: &&String| note.split([' ', ',', ':']).any(|word| word == name);
-            let warns =
-                notes.iter().filter(is_about_it).any(|note| note.starts_with("nothing here depends on"));
+            let no_effect = ["no effect from ".to_owned(), format!("{name} has no effect: ")];
+            let warns = notes
+                .iter()
+                .filter(is_about_it)
+                .any(|note| no_effect.iter().any(|start| note.starts_with(start)));
             let place = format!("{} setting {name} in {release} with {controller}", kind.name());
             match (before != after.hash, warns) {
                 (false, false) if name != ONLY_CHECKED => {
@@ -129,8 +132,8 @@ fn a_setting_changes_a_run_unless_trial_warns() {
 }
 
 #[test]
-fn settings_about_producers_change_while_a_broker_runs() {
-    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("it is JSON");
+fn broker_settings_about_producers_change_dynamically() {
+    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("the text is JSON");
     let run_after = |scenario: &str, name: &str, value: &str| {
         let mut scenario = scenarios[scenario].clone();
         let set = json!({ "set_broker": { "settings": { name: value } } });
@@ -143,12 +146,18 @@ fn settings_about_producers_change_while_a_broker_runs() {
     let producers = |value| {
         let result = run_after("producer-idle", "producer.id.expiration.ms", value);
         let (_, broker) = result.world.nodes.brokers().next().expect("one broker");
-        broker.replica(TopicPartition::new("orders", 0)).expect("its replica").log.producers().known().len()
+        broker
+            .replica(TopicPartition::new("orders", 0))
+            .expect("the broker has the replica")
+            .log
+            .producers()
+            .known()
+            .len()
     };
     assert_eq!((producers("1000"), producers("86400000")), (0, 1));
 }
 
-/// The settings of the log of `orders-0` on each of two brokers, after these keys of `cluster` and these steps.
+/// Runs two brokers with these `cluster` keys and steps, and returns the log config of `orders-0` on each broker.
 fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str) -> Vec<TopicConfig> {
     let mut scenario = json!({
         "cluster": { "brokers": 2, "controllers": 1, "topics": { "orders": {} } },
@@ -164,8 +173,8 @@ fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str
     replicas.map(|replica| replica.expect("each broker has a replica").log.config().clone()).collect()
 }
 
-/// The row of a broker setting shows that the logs depend on it. Every other way to give the setting must reach the
-/// same logs.
+/// The row of a broker setting in `rows.tsv` shows that the logs depend on the setting. Every other way to give the
+/// setting must result in the same log config.
 #[test]
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (mut of_brokers, mut of_topic) = (json!({}), json!({}));
@@ -185,7 +194,7 @@ fn a_topic_setting_reaches_the_logs_however_it_is_given() {
         let changed = configs(json!({ "settings": of_brokers }), &[]).remove(0);
         let era = Era::parse(release).expect("a release");
         for (name, value) in of_topic.as_object().expect("settings") {
-            let one = [(name.clone(), value.as_str().expect("a text").to_owned())];
+            let one = [(name.clone(), value.as_str().expect("the value is text").to_owned())];
             assert_ne!(default.with(&era, &one).as_ref(), Ok(&default), "{name} has its default");
             assert_eq!(changed.with(&era, &one).as_ref(), Ok(&changed), "the broker's default for {name}");
         }

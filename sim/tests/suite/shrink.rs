@@ -1,5 +1,5 @@
-//! Shrinking: noise goes, the failure and its reason stay; the same input gives the same output, however many candidates
-//! are run side by side; what comes out is a scenario like any other.
+//! Tests shrinking. It removes noise and preserves the failure and its cause. The result does not depend on how many
+//! candidates run in parallel, and is an ordinary scenario.
 
 use crate::noise::noisy;
 use std::path::{Path, PathBuf};
@@ -22,21 +22,21 @@ fn file(name: &str) -> PathBuf {
 
 fn ready(name: &str, release: &str) -> Ready {
     let era = kafka::era::Era::parse(release).expect("a release");
-    parse::read(&file(name), Some(&era), &[]).expect("the scenario can be")
+    parse::read(&file(name), Some(&era), &[]).expect("the scenario is valid")
 }
 
 fn case(name: &str, release: &str) -> Case {
     let ready = ready(name, release);
-    Case::of(ready.scenario(), ready.asked.as_ref().expect("it is asked for"), 0)
+    Case::of(ready.scenario(), ready.asked.as_ref().expect("a release was requested"), 0)
 }
 
 fn order(case: &Case) -> Shrunk {
     let mut go_on = |_: &_| true;
     let order = Order { case: case.clone(), failure: None, most_tries: u64::MAX, go_on: &mut go_on };
-    shrink(order, &Alone).expect("it fails")
+    shrink(order, &Alone).expect("the run fails")
 }
 
-/// Each flaw, the release that has it, and the rule and its value that mend it, or the name under which it is known.
+/// Each bug's scenario, a release that has the bug, and the rule value that fixes it or its name as a known bug.
 const FLAWS: &[(&str, &str, &str)] = &[
     ("truncation/high-watermark.json", "0.10.2", "truncation=to-epoch-end"),
     ("truncation/two-quick-elections.json", "1.1", "truncation=to-common-epoch"),
@@ -48,15 +48,15 @@ const FLAWS: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
-fn a_failure_is_attributed_to_the_rule_that_mends_it() {
-    for (name, release, mender) in FLAWS {
-        let (_, reason, _) = diagnose(&case(name, release), None).expect("it fails");
+fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
+    for (name, release, fix) in FLAWS {
+        let (_, reason, _) = diagnose(&case(name, release), None).expect("the run fails");
         let causes = reason.cure().map(Cure::causes).unwrap_or_default();
-        assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*mender], "{name}: {reason}");
+        assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*fix], "{name}: {reason}");
     }
-    // A default that changed is no rule.
+    // A changed default is not a rule, so the cause is the release that changed it.
     let unclean = case("election/unclean.json", "0.10.2");
-    let (failure, reason, _) = diagnose(&unclean, None).expect("it fails");
+    let (failure, reason, _) = diagnose(&unclean, None).expect("the run fails");
     assert_eq!(failure.name(), "unclean-election");
     let causes = reason.cure().map(Cure::causes).unwrap_or_default();
     assert!(
@@ -66,10 +66,10 @@ fn a_failure_is_attributed_to_the_rule_that_mends_it() {
 }
 
 #[test]
-fn a_fork_goes_on_to_the_same_hash() {
+fn a_fork_continues_to_the_same_hash() {
     for (name, release, _) in FLAWS {
         let ready = ready(name, release);
-        let era = ready.asked.as_ref().expect("it is asked for");
+        let era = ready.asked.as_ref().expect("a release was requested");
         for seed in [0, 7] {
             let kept =
                 go(&ready, era, seed, Going { keep: Keep::Steps, forgiving: true, ..Going::default() });
@@ -93,29 +93,29 @@ fn a_fork_goes_on_to_the_same_hash() {
     }
 }
 
-/// The hand-written scenarios' numbers of steps, and how the noisy ones shrink.
+/// Adds noise to a hand-written scenario, and checks that it shrinks to at most 1.5 times the original number of steps.
 fn shrinks(name: &str, release: &str) {
     let quiet = case(name, release);
-    let failure = Failure::all(&quiet.first(false).expect("it runs").result)[0].clone();
+    let failure = Failure::all(&quiet.first(false).expect("the run starts").result)[0].clone();
     let loud = noisy(&quiet, &failure);
-    assert!(loud.plan.steps.len() > quiet.plan.steps.len() + 8, "{name}: there is noise");
+    assert!(loud.plan.steps.len() > quiet.plan.steps.len() + 8, "{name}: too little noise was added");
     let shrunk = order(&loud);
     let text = write(&shrunk.scenario);
     let by_hand = ready(name, release).scenario().steps.len();
     assert!(2 * shrunk.scenario.steps.len() <= 3 * by_hand, "{name}: {by_hand} steps by hand\n{text}");
     assert!(!text.contains("noise") && !text.contains("-9"), "{text}");
     assert_eq!(shrunk.failure, failure);
-    assert_eq!(shrunk.reason, diagnose(&loud, None).expect("it fails").1);
-    // It is a scenario like any other, and its own verdicts come out.
-    let parsed = parse(Source::of("shrunk.json", &text)).expect("it can be read");
-    let ready = validate(parsed, None, &[]).expect("it can be");
+    assert_eq!(shrunk.reason, diagnose(&loud, None).expect("the run fails").1);
+    // The shrunk file is an ordinary scenario, and its verdicts are correct.
+    let parsed = parse(Source::of("shrunk.json", &text)).expect("the input can be read");
+    let ready = validate(parsed, None, &[]).expect("the scenario is valid");
     assert!(ready.eras.len() > 1, "{text}");
     for era in &ready.eras {
         let seed = ready.scenario().seed.unwrap_or(0);
-        let result = run(&ready, era, seed, false).expect("its steps can be carried out");
+        let result = run(&ready, era, seed, false).expect("the steps can be executed");
         assert_eq!(differences(ready.verdict(era), &result), [""; 0], "{name} in {era}\n{text}");
     }
-    // And nothing more can be taken from it.
+    // Shrinking the result again must not add steps.
     let again = order(&Case { plan: shrunk.case.plan.clone(), ..loud });
     assert!(again.scenario.steps.len() <= shrunk.scenario.steps.len());
 }
@@ -136,7 +136,7 @@ fn trial(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn the_command_gives_what_the_library_gives() {
+fn the_command_and_the_library_shrink_to_the_same_file() {
     let path = file("isr/admitted-below-epoch-start.json").display().to_string();
     let directory = tempfile::tempdir().expect("a directory");
     let place = directory.path().join("small.json").display().to_string();
@@ -146,7 +146,7 @@ fn the_command_gives_what_the_library_gives() {
         output.status.success() && said.contains("isr-admission: at-epoch-start (KAFKA-7128, 2.0.1)"),
         "{said}"
     );
-    let written = std::fs::read_to_string(&place).expect("it is written");
+    let written = std::fs::read_to_string(&place).expect("the file is written");
     let library = order(&case("isr/admitted-below-epoch-start.json", "2.0.0"));
     assert_eq!(written, write(&library.scenario));
     let run = trial(&["run", &place]);
@@ -157,17 +157,17 @@ fn the_command_gives_what_the_library_gives() {
 fn bad_input_is_one_error_and_nothing_is_lost() {
     let directory = tempfile::tempdir().expect("a directory");
     let at = |name: &str| directory.path().join(name).display().to_string();
-    let whole = std::fs::read_to_string(file("truncation/high-watermark.json")).expect("it is there");
-    std::fs::write(at("cut.json"), &whole[..whole.len() / 2]).expect("it can be written");
-    std::fs::write(at("taken.json"), "mine").expect("it can be written");
+    let whole = std::fs::read_to_string(file("truncation/high-watermark.json")).expect("the file exists");
+    std::fs::write(at("cut.json"), &whole[..whole.len() / 2]).expect("the file can be written");
+    std::fs::write(at("taken.json"), "mine").expect("the file can be written");
     let path = file("truncation/high-watermark.json").display().to_string();
     let (cut, taken, nowhere, new) =
         (at("cut.json"), at("taken.json"), at("no/such/place.json"), at("new.json"));
     for command in ["shrink", "why"] {
         for (arguments, expected) in [
             (vec![cut.as_str()], "the file ends too early"),
-            (vec![path.as_str(), "--era", "2.8"], "it does not fail"),
-            (vec![path.as_str(), "--era", "7.7"], "Kafka never made a release"),
+            (vec![path.as_str(), "--era", "2.8"], "this run does not fail: no property"),
+            (vec![path.as_str(), "--era", "7.7"], "Kafka has no release called"),
             (vec![path.as_str(), "--property", "acked-durabel"], "did you mean `acked-durable`?"),
             (vec![path.as_str(), "--property", "bounds"], "this run does not fail by bounds"),
         ] {
@@ -177,14 +177,14 @@ fn bad_input_is_one_error_and_nothing_is_lost() {
             assert!(said.contains(expected) && output.stdout.is_empty(), "{command} {arguments:?}: {said}");
         }
     }
-    for (place, expected) in [(&taken, "is there already"), (&nowhere, "cannot be written")] {
+    for (place, expected) in [(&taken, "already exists"), (&nowhere, "cannot be written")] {
         let output = trial(&["shrink", &path, "-o", place]);
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{said}");
         assert!(said.contains(expected), "{said}");
     }
-    assert_eq!(std::fs::read_to_string(&taken).expect("it is still there"), "mine");
-    // A file that was made to see whether it can be does not stay behind.
+    assert_eq!(std::fs::read_to_string(&taken).expect("the file still exists"), "mine");
+    // The output file that was created to test for write access is removed again.
     assert_eq!(trial(&["shrink", &path, "--era", "2.8", "-o", &new]).status.code(), Some(2));
     assert!(!Path::new(&new).exists());
 }

@@ -1,5 +1,5 @@
-//! Consumers over a link of 8,000 bytes a second, as real ones were measured: what arrives in 25 s, and after how long the
-//! first record does. The threshold is bandwidth times time-out.
+//! Compares consumers on a link of 8,000 bytes per second with measurements of real consumers: how many records arrive
+//! in 25 s, and when the first one arrives. A fetch that is larger than bandwidth times timeout never completes.
 
 use std::path::Path;
 use trial::scenario::parse::parse;
@@ -7,9 +7,9 @@ use trial::scenario::run::{run, run_measured};
 use trial::scenario::source::Source;
 use trial::scenario::validate::{Ready, validate};
 
-/// A consumer of a release, what it asks for, how long it waits if not as long as its release does, how many records of
-/// 1,000 bytes a batch has; what a real one read in 25 s, and after how many milliseconds first (its start included), where
-/// that was noted.
+/// One measurement: the consumer's release, its fetch size, its request timeout if not the default, and the number of
+/// 1,000-byte records per batch. Then, if they were measured: the records that a real consumer read in 25 s, and the
+/// milliseconds until its first record, including its startup.
 type Measured = (&'static str, u32, Option<u32>, u32, Option<u64>, Option<u64>);
 
 const FLOWS: &[Measured] = &[
@@ -21,11 +21,11 @@ const FLOWS: &[Measured] = &[
 const STANDS_STILL: &[Measured] = &[
     ("3.9.1", 60_000, Some(5_000), 4, None, None),
     ("2.0.1", 60_000, Some(5_000), 4, None, None),
-    // The first batch comes whole, whatever is asked for.
+    // The first batch is returned whole, whatever the fetch size.
     ("3.9.1", 20_000, Some(5_000), 60, None, None),
 ];
 
-/// A consumer that begins at this offset, and then this.
+/// Builds a scenario in which the consumer starts at offset `start`, followed by the steps `then`.
 fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: &str) -> Ready {
     let timeout = timeout.map_or(String::new(), |timeout| format!(r#", "request.timeout.ms": {timeout}"#));
     let line = release.rsplit_once('.').expect("a patch release").0;
@@ -59,58 +59,59 @@ fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: 
 }
 
 #[test]
-fn what_fits_into_the_time_flows_as_fast_as_the_link() {
+fn a_fetch_that_fits_the_timeout_runs_at_the_speed_of_the_link() {
     for measured in FLOWS {
         let (.., read, first) = *measured;
         let ready = scenario(*measured, 0, r#"{ "run_for": "25s" }"#);
-        let result =
-            run_measured(&ready, ready.asked.as_ref().expect("asked for"), 0, false).expect("it can run");
+        let result = run_measured(&ready, ready.asked.as_ref().expect("a release was requested"), 0, false)
+            .expect("the scenario runs");
         assert!(result.verdict.holds(), "{measured:?}: {}", result.verdict);
         let ours = result.world.metrics.story.read;
         assert!(
             ours > 0 && read.is_none_or(|read| ours.abs_diff(read) <= read / 8),
-            "{measured:?}: ours has read {ours}"
+            "{measured:?}: the simulated consumer read {ours}"
         );
         let began = result.ended.0 - 25_000_000;
         let ready = scenario(*measured, 0, r#"{ "run_until": { "read": "m1" } }"#);
-        let result = run(&ready, ready.asked.as_ref().expect("asked for"), 0, false).expect("it can run");
+        let result = run(&ready, ready.asked.as_ref().expect("a release was requested"), 0, false)
+            .expect("the scenario runs");
         let ours = (result.ended.0 - began) / 1000;
         assert!(
             first.is_none_or(|first| ours <= first && ours + 700 >= first),
-            "{measured:?}: ours has its first record after {ours} ms"
+            "{measured:?}: the simulated consumer got its first record after {ours} ms"
         );
     }
 }
 
 #[test]
-fn what_does_not_fit_is_fetched_for_ever() {
+fn a_fetch_that_exceeds_the_timeout_is_retried_forever() {
     for measured in STANDS_STILL {
         let ready = scenario(*measured, 1, r#"{ "run_for": "35s" }"#);
-        let result =
-            run_measured(&ready, ready.asked.as_ref().expect("asked for"), 0, false).expect("it can run");
+        let result = run_measured(&ready, ready.asked.as_ref().expect("a release was requested"), 0, false)
+            .expect("the scenario runs");
         let story = &result.world.metrics.story;
         assert_eq!((story.read, result.verdict.violates.len()), (0, 1), "{measured:?}: {}", result.verdict);
-        // One connection after the other, and the link never idle: 40,000 bytes each.
+        // Each connection transfers 40,000 bytes before it times out, and the link is never idle.
         assert!((6..=7).contains(&story.timed_out), "{measured:?}: {} time-outs in 35 s", story.timed_out);
     }
 }
 
 #[test]
-fn the_threshold_is_sharp_and_a_lost_connection_is_no_standstill() {
-    // 5 s carry 40,000 bytes, headers included.
+fn the_threshold_is_sharp_and_a_lost_connection_is_no_violation() {
+    // In 5 s the link carries 40,000 bytes, including headers.
     for (fetch, flows) in [(39_500, true), (40_000, false)] {
         let ready = scenario(("3.9.1", fetch, Some(5_000), 4, None, None), 0, r#"{ "run_for": "20s" }"#);
-        let result =
-            run_measured(&ready, ready.asked.as_ref().expect("asked for"), 0, false).expect("it can run");
+        let result = run_measured(&ready, ready.asked.as_ref().expect("a release was requested"), 0, false)
+            .expect("the scenario runs");
         assert_eq!(result.verdict.holds(), flows, "{fetch}: {}", result.verdict);
         assert_eq!(result.world.metrics.story.read > 0, flows, "{fetch}");
     }
-    // Connections break twice while a fetch is on its way.
+    // The connection is reset twice while a fetch is in flight.
     let broken = r#"{ "run_for": "1s" }, { "reset": { "between": ["broker-0", "consumer-1"] } },
       { "run_for": "1s" }, { "reset": { "between": ["broker-0", "consumer-1"] } }, { "run_for": "1s" }"#;
     let ready = scenario(("3.9.1", 36_000, Some(5_000), 4, None, None), 0, broken);
-    let result =
-        run_measured(&ready, ready.asked.as_ref().expect("asked for"), 0, false).expect("it can run");
+    let result = run_measured(&ready, ready.asked.as_ref().expect("a release was requested"), 0, false)
+        .expect("the scenario runs");
     assert_eq!((result.world.metrics.story.read, result.verdict.holds()), (0, true), "{}", result.verdict);
 }
 
@@ -121,11 +122,12 @@ fn a_sweep_shows_the_threshold() {
         .args(["sweep".as_ref(), file.as_os_str()])
         .args(["--set", "fetch.max.bytes=100000,240000,1000000"])
         .output()
-        .expect("it runs");
-    let said = String::from_utf8(output.stdout).expect("a text");
+        .expect("the run starts");
+    let said = String::from_utf8(output.stdout).expect("the value is text");
     assert!(output.status.success(), "{said}");
-    let row =
-        |value: &str| said.lines().find(|line| line.starts_with(value)).expect("it has a row").to_owned();
+    let row = |value: &str| {
+        said.lines().find(|line| line.starts_with(value)).expect("the value has a row").to_owned()
+    };
     assert!(row("100000 ").ends_with("no promise was broken"), "{said}");
     assert!(row("1000000 ").ends_with("VIOLATES fetch-progress"), "{said}");
     assert!(row("240000 ").ends_with("VIOLATES fetch-progress"), "240,000 bytes and their headers: {said}");

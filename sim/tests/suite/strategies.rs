@@ -1,6 +1,6 @@
-//! Plans as data: every value on the way to the smallest is a scenario that can be run, and the smallest is small.
+//! Tests the proptest strategy for plans. Every value during shrinking is a valid scenario, and the final one is small.
 //!
-//! Needs the feature `proptest`: `cargo test -p trial --features proptest --test strategies`.
+//! Needs the feature `proptest`: `cargo test --workspace --all-features --test suite strategies`.
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -15,7 +15,7 @@ fn runner() -> TestRunner {
     TestRunner::new_with_rng(Config { failure_persistence: None, ..Config::default() }, rng)
 }
 
-/// As proptest does: smaller while it fails. The values on the way, the last one that fails at the end.
+/// Shrinks a plan as proptest does. Returns every value that was tried, followed by the smallest failing value.
 fn shrink(mut tree: impl ValueTree<Value = Plan>, fails: impl Fn(&Plan) -> bool) -> Vec<Plan> {
     assert!(fails(&tree.current()));
     let mut seen = Vec::new();
@@ -34,41 +34,41 @@ fn shrink(mut tree: impl ValueTree<Value = Plan>, fails: impl Fn(&Plan) -> bool)
 }
 
 #[test]
-fn a_plan_shrinks_as_data_to_what_the_property_is_about() {
+fn a_plan_shrinks_to_the_step_that_the_predicate_needs() {
     let kills = |plan: &Plan| plan.scenario().steps.iter().any(|step| matches!(step, Step::Kill(_)));
     let mut runner = runner();
     let strategy = plans("elections").era("2.8");
     let tree = (0..100).map(|_| strategy.new_tree(&mut runner).expect("a plan"));
-    let tree = tree.into_iter().find(|tree| kills(&tree.current())).expect("one of them kills a broker");
+    let tree = tree.into_iter().find(|tree| kills(&tree.current())).expect("one of the plans kills a broker");
     let before = tree.current();
     let seen = shrink(tree, kills);
     for plan in &seen {
         let text = format!("{plan:?}");
         let parsed =
             parse(Source::of("plan.json", &text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
-        assert_eq!(&*parsed.scenario, plan.scenario(), "what is printed is the plan");
+        assert_eq!(&*parsed.scenario, plan.scenario(), "the debug output must parse to the same plan");
         assert!(validate(parsed, None, &[]).is_ok(), "{text}");
     }
-    let last = seen.last().expect("it ends");
+    let last = seen.last().expect("shrinking yields a value");
     assert!(kills(last) && last.scenario().steps.len() == 1, "{last:?}");
     assert!(before.scenario().steps.len() > 10);
     assert!(format!("{last:?}").len() < format!("{before:?}").len() / 2, "{last:?}");
 }
 
 #[test]
-fn a_property_of_a_run_keeps_what_it_needs() {
-    // "Nobody is ever acknowledged anything": wrong, and one record shows it.
+fn a_plan_shrinks_to_the_steps_that_its_run_needs() {
+    // The property under test, "no record is ever acknowledged", is false, and one record shows that.
     let acked = |plan: &Plan| plan.run().longest_wait.is_some();
     let mut runner = runner();
     let strategy = plans("network").era("3.9");
     let tree = strategy.new_tree(&mut runner).expect("a plan");
     let seen = shrink(tree, acked);
-    let last = seen.last().expect("it ends");
+    let last = seen.last().expect("shrinking yields a value");
     assert!(acked(last) && last.scenario().steps.len() <= 3, "{last:?}");
 }
 
 #[test]
-fn what_is_unknown_ends_the_test_with_one_error() {
+fn an_unknown_profile_or_release_fails_the_test_with_one_error() {
     let reason = plans("networks").new_tree(&mut runner()).expect_err("there is no such profile").to_string();
     assert!(
         reason.contains("did you mean `network`?") && reason.contains("tests/suite/strategies.rs:"),

@@ -1,12 +1,12 @@
-//! The rules of the design that a grep can check.
+//! Checks the design rules that a text search can verify.
 
 use std::path::{Path, PathBuf};
 
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace")
 }
 
-/// Every file below `directory` with this extension: path from the root, text.
+/// Returns the path (relative to the repository) and the text of every file with this extension under `directory`.
 fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
     fn walk(directory: &Path, extension: &str, found: &mut Vec<PathBuf>) {
         let Ok(entries) = std::fs::read_dir(directory) else { return };
@@ -23,7 +23,11 @@ fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
     walk(&root().join(directory), extension, &mut found);
     found.sort();
     let text = |path: PathBuf| {
-        let name = path.strip_prefix(root()).expect("it was found there").display().to_string();
+        let name = path
+            .strip_prefix(root())
+            .expect("the path is under the searched directory")
+            .display()
+            .to_string();
         (name, std::fs::read_to_string(&path).expect("the file can be read"))
     };
     found.into_iter().map(text).collect()
@@ -34,7 +38,7 @@ fn sources() -> Vec<(String, String)> {
         .into_iter()
         .flat_map(|directory| files(directory, "rs"))
         .collect();
-    assert!(all.len() > 50, "the sources are where they are looked for");
+    assert!(all.len() > 50, "too few source files were found");
     all
 }
 
@@ -59,27 +63,27 @@ fn no_file_is_longer_than_700_lines() {
 }
 
 #[test]
-fn every_source_folder_is_on_the_map() {
-    let map = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("the map");
+fn every_source_folder_is_listed_in_the_architecture() {
+    let map = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md can be read");
     let all = files("src", "rs").into_iter().chain(files("sim/src", "rs"));
     let folder =
         |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
     let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
-    assert!(folders.len() > 20, "the folders are where they are looked for: {folders:?}");
-    // Tests beside their code need no line of their own.
+    assert!(folders.len() > 20, "too few folders were found: {folders:?}");
+    // Test folders need no entry.
     let is_missing = |folder: &String| !map.contains(folder.as_str()) && !folder.ends_with("tests/`");
-    nothing(folders.into_iter().filter(is_missing).collect(), "not on the map, ARCHITECTURE.md");
+    nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
 }
 
 #[test]
-fn every_file_says_what_it_is() {
+fn every_file_has_a_module_header() {
     let silent = sources().into_iter().filter(|(_, text)| !text.starts_with("//! "));
     nothing(silent.map(|(name, _)| name).collect(), "without a module header");
 }
 
 #[test]
 fn nothing_is_left_unfinished() {
-    // Put together here, so that this file does not find itself.
+    // The words are concatenated, so that this file does not match itself.
     let words = [
         ["to", "do!("].concat(),
         ["unimple", "mented!("].concat(),
@@ -98,8 +102,8 @@ fn nothing_is_left_unfinished() {
 }
 
 #[test]
-fn the_repository_stands_alone() {
-    // Every file that is text, but for what is built.
+fn no_file_contains_a_machine_path() {
+    // Collects all files, except build output and version control data.
     fn walk(directory: &Path, found: &mut Vec<PathBuf>) {
         for entry in std::fs::read_dir(directory).expect("the directory can be read") {
             let path = entry.expect("the entry can be read").path();
@@ -114,11 +118,15 @@ fn the_repository_stands_alone() {
     let mut found = Vec::new();
     walk(root(), &mut found);
     let text = |path: PathBuf| {
-        let name = path.strip_prefix(root()).expect("it was found there").display().to_string();
+        let name = path
+            .strip_prefix(root())
+            .expect("the path is under the searched directory")
+            .display()
+            .to_string();
         std::fs::read_to_string(&path).ok().map(|text| (name, text))
     };
     let all: Vec<(String, String)> = found.into_iter().filter_map(text).collect();
-    assert!(all.len() > 400, "the files are where they are looked for: {}", all.len());
+    assert!(all.len() > 400, "too few files were found: {}", all.len());
     let paths = ["work", "farm", "root", "home"].map(|directory| format!("/{directory}/"));
     let mut found = Vec::new();
     for (name, text) in all {
@@ -134,7 +142,7 @@ fn the_repository_stands_alone() {
             }
         }
     }
-    nothing(found, "paths of a machine");
+    nothing(found, "machine-specific paths");
 }
 
 /// The layers of `src`, lowest first. A file may import from its own layer and from lower ones.
@@ -183,7 +191,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["outages"],
     &["metrics"],
     &["moments"],
-    // The parts of the kernel that step a whole world belong to it.
+    // The parts of the kernel that step a whole world are in the world's layer.
     &["world", "kernel/effects", "kernel/step", "kernel/under_way"],
     &["figures", "metrics/report"],
     &["scenario", "limits"],
@@ -201,7 +209,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["lib", "main"],
 ];
 
-/// The paths that a file names, from the root of its crate: `crate::a::{b, c::D}` names `a/b` and `a/c/D`.
+/// Returns the `crate::` paths that a file uses: `crate::a::{b, c::D}` gives `a/b` and `a/c/D`.
 fn named(text: &str) -> Vec<String> {
     fn tree(rest: &str, path: &str, found: &mut Vec<String>) -> usize {
         let word = |text: &str| text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
@@ -330,7 +338,7 @@ fn only_rules_decide_by_the_values_of_a_rule() {
         let Some(rule) = lines.next().map(name) else { continue };
         values.extend(lines.map(|line| format!("{rule}::{}", name(line))));
     }
-    assert!(values.len() > 40, "the rules are where they are looked for: {values:?}");
+    assert!(values.len() > 40, "too few rule values were found: {values:?}");
     let mut found = Vec::new();
     for (name, text) in files("src", "rs").into_iter().chain(files("sim/src", "rs")) {
         if name.starts_with("src/rules") || name.contains("tests") {
@@ -355,7 +363,7 @@ fn only_rules_decide_by_the_values_of_a_rule() {
 
 #[test]
 fn scenarios_and_snapshots_mirror_each_other() {
-    // A scenario that traces no era (a benchmark) has only its table.
+    // A scenario that traces no release (a benchmark) has only a snapshot of its table.
     let scenarios: Vec<(String, bool)> = files("scenarios", "json")
         .into_iter()
         .map(|(name, text)| {
@@ -363,7 +371,7 @@ fn scenarios_and_snapshots_mirror_each_other() {
             (name, !text.contains("\"trace\": []"))
         })
         .collect();
-    assert!(!scenarios.is_empty(), "there are scenarios");
+    assert!(!scenarios.is_empty(), "no scenario files were found");
     let snapshots: Vec<String> = files("snapshots", "snap")
         .into_iter()
         .map(|(name, _)| name.trim_start_matches("snapshots/").trim_end_matches(".snap").to_owned())
@@ -389,8 +397,8 @@ fn scenarios_and_snapshots_mirror_each_other() {
 }
 
 #[test]
-fn what_a_scenario_is_about_is_told_line_by_line() {
-    // A story indents these lines by two columns, and breaks those that are too long in the middle.
+fn every_about_line_fits_the_width_of_a_story() {
+    // A story indents these lines by two columns, and wraps longer lines in the middle of the text.
     const COLUMNS: usize = 118;
     let mut found = Vec::new();
     for (name, text) in files("scenarios", "json") {
@@ -402,9 +410,9 @@ fn what_a_scenario_is_about_is_told_line_by_line() {
     nothing(found, "longer than a line of a story");
 }
 
-/// A story is read at one sitting: this many lines and columns at most, with what `trial run` prints around it.
+/// A story must be short enough to read at once. The limits include the lines that `trial run` prints around the story.
 #[test]
-fn every_story_fits_its_page() {
+fn every_story_fits_150_lines_and_120_columns() {
     const LINES: usize = 150;
     const COLUMNS: usize = 120;
     let snapshots = files("snapshots", "snap");
@@ -415,8 +423,8 @@ fn every_story_fits_its_page() {
         if let Some(wide) = lines.iter().find(|line| line.chars().count() > COLUMNS) {
             found.push(format!("{name}: {} columns: {wide}", wide.chars().count()));
         }
-        // The first story of a scenario stands between two lines that identify the run, and the verdict of every
-        // era follows it between empty lines.
+        // `trial run` prints the first story of a scenario between two lines that identify the run, followed by the
+        // verdict of every release between two empty lines.
         let table = name.trim_end_matches("snap").to_owned() + "eras.snap";
         let eras = |text: &str| body(text).iter().filter(|line| line.starts_with(char::is_numeric)).count();
         let around = snapshots.iter().find(|(name, _)| *name == table).map_or(0, |(_, text)| 4 + eras(text));
@@ -424,13 +432,13 @@ fn every_story_fits_its_page() {
             found.push(format!("{name}: {} lines, of which {around} around it", lines.len() + around));
         }
     }
-    nothing(found, "longer than a page");
+    nothing(found, "stories that are too long or too wide");
 }
 
 #[test]
-fn the_core_cannot_name_the_simulator() {
+fn the_core_has_no_io_and_only_allowed_dependencies() {
     let manifest = std::fs::read_to_string(root().join("Cargo.toml")).expect("the manifest");
-    let after = manifest.split("[dependencies]").nth(1).expect("it has dependencies");
+    let after = manifest.split("[dependencies]").nth(1).expect("the manifest has dependencies");
     let dependencies = after.split("\n[").next().unwrap_or(after);
     let names: Vec<&str> =
         dependencies.lines().filter_map(|line| line.split('=').next()).map(str::trim).collect();
@@ -445,7 +453,7 @@ fn the_core_cannot_name_the_simulator() {
     for (name, text) in files("src", "rs") {
         let code = without_tests(&text);
         for word in ["std::fs", "std::net", "std::thread", "std::env", "println!", "std::io"] {
-            // Crates that compress speak of memory, too, by the traits of `std::io`.
+            // The compression crates use the traits of `std::io` for in-memory buffers too.
             let in_memory = name == "src/log/compression.rs" && word == "std::io";
             assert!(in_memory || !code.contains(word), "{name} uses {word}: the core does no IO");
         }

@@ -1,4 +1,4 @@
-//! Where time goes, and that saving it changes nothing that counts.
+//! Tests `--timings`, and that the optimization of sending many records at once does not change the results.
 
 use serde_json::{Value, json};
 use std::process::Command;
@@ -9,8 +9,11 @@ use trial::scenario::validate::Ready;
 fn timings_count_the_events_of_the_same_run() {
     let told = |more: &[&str]| -> Value {
         let words = ["run", "failover/broker-killed", "--era", "4.4", "--format", "json"];
-        let output =
-            Command::new(env!("CARGO_BIN_EXE_trial")).args(words).args(more).output().expect("it starts");
+        let output = Command::new(env!("CARGO_BIN_EXE_trial"))
+            .args(words)
+            .args(more)
+            .output()
+            .expect("the command starts");
         serde_json::from_slice(&output.stdout).expect("one object")
     };
     let (plain, timed) = (told(&[]), told(&["--timings"]));
@@ -22,14 +25,14 @@ fn timings_count_the_events_of_the_same_run() {
             .find(|one| one["who"] == who && one["what"] == what)
             .and_then(|one| one["events"].as_u64())
     };
-    assert_eq!(events("brokers", "starts"), Some(4), "three brokers, and one of them again");
+    assert_eq!(events("brokers", "starts"), Some(4), "three brokers, and one restart");
     assert!(
         events("brokers", "Produce requests").is_some() && events("producers", "Produce answers").is_some()
     );
     assert_eq!(events("brokers", "Produce answers"), None);
 }
 
-/// 600 records with `acks=1`, so many at a time, to a leader whose followers hear nothing and that dies.
+/// Sends 600 records with `acks=1`, `records` at a time, to a leader that is killed before its followers fetch them.
 fn lost_in_sends_of(records: u64) -> RunResult {
     let scenario = json!({
         "title": "Lost together",
@@ -44,17 +47,18 @@ fn lost_in_sends_of(records: u64) -> RunResult {
         ],
         "verdicts": { "3.9": "holds" }
     });
-    let ready = Ready::of(serde_json::from_value(scenario).expect("a scenario"), "lost").expect("it can run");
-    run(&ready, &ready.eras[0], 0, false).expect("it runs")
+    let ready =
+        Ready::of(serde_json::from_value(scenario).expect("a scenario"), "lost").expect("the scenario runs");
+    run(&ready, &ready.eras[0], 0, false).expect("the run starts")
 }
 
 #[test]
-fn records_that_a_producer_takes_at_once_are_counted_one_by_one() {
+fn records_sent_together_are_counted_individually() {
     let (alone, together) = (lost_in_sends_of(1), lost_in_sends_of(100));
     assert_eq!((together.figures.written, together.figures.lost, together.figures.never_sent), (600, 600, 0));
     assert_eq!(together.verdict, alone.verdict);
     assert!(
         together.world.checks.ledger.count() < 120,
-        "only the first hundred, which wait for metadata, stay apart"
+        "only the first hundred records, which wait for metadata, have separate entries"
     );
 }

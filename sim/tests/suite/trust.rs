@@ -1,9 +1,9 @@
-//! A run that has not done what its file says is not as written, and the line that sums a run up names what went wrong.
+//! A run that did not do what its file says is not reported as written, and a run's summary line names what went wrong.
 
 use serde_json::{Value, json};
 use std::process::Command;
 
-/// The exit code and all that is printed of these steps in 4.1, where `producer-1` has a transactional id.
+/// Runs these steps in 4.1, with a transactional `producer-1`. Returns the exit code and all output.
 fn run(steps: &Value) -> (Option<i32>, String) {
     let scenario = json!({
         "title": "t",
@@ -21,15 +21,15 @@ fn run(steps: &Value) -> (Option<i32>, String) {
 
 fn run_file(scenario: &Value) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a directory");
-    std::fs::write(directory.path().join("x.json"), scenario.to_string()).expect("it is written");
+    std::fs::write(directory.path().join("x.json"), scenario.to_string()).expect("the file is written");
     let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
     trial.args(["run", "x.json"]).current_dir(directory.path()).env("NO_COLOR", "1");
-    let output = trial.output().expect("it starts");
+    let output = trial.output().expect("the command starts");
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     (output.status.code(), text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
-/// A transaction with two records, and then these steps.
+/// Returns steps that start a transaction and write two records, followed by the steps `then`.
 fn in_transaction(then: &Value) -> Value {
     let begun = json!([
         { "init": "producer-1" },
@@ -42,7 +42,7 @@ fn in_transaction(then: &Value) -> Value {
 }
 
 #[test]
-fn the_last_line_names_what_a_run_leaves_behind() {
+fn the_summary_line_names_unfinished_and_failed_work() {
     let commit = json!({ "commit": "producer-1" });
     for (steps, expected) in [
         (in_transaction(&json!([commit, { "run_for": "2s" }])), "4.1.2 no promise was broken"),
@@ -62,14 +62,14 @@ fn the_last_line_names_what_a_run_leaves_behind() {
 }
 
 #[test]
-fn a_step_that_came_to_nothing_is_not_reached() {
+fn a_step_without_effect_is_reported_as_not_reached() {
     let wait = json!({ "run_for": "5s" });
     for (steps, expected) in [
         (
             in_transaction(&json!([
                 { "kill": "producer-1" }, { "restart": "producer-1" }, { "commit": "producer-1" }, wait
             ])),
-            "the call does not fit its state",
+            "the call is invalid in its current state",
         ),
         (
             in_transaction(&json!([
@@ -93,7 +93,7 @@ fn a_step_that_came_to_nothing_is_not_reached() {
 }
 
 #[test]
-fn a_period_of_no_time_does_not_stop_the_clock() {
+fn an_interval_of_zero_does_not_stop_the_clock() {
     for setting in ["metadata.max.idle.interval.ms", "broker.session.timeout.ms"] {
         let scenario = json!({
             "title": "t",
@@ -107,8 +107,8 @@ fn a_period_of_no_time_does_not_stop_the_clock() {
 }
 
 #[test]
-fn what_cannot_happen_is_refused_before_the_run() {
+fn an_impossible_step_is_rejected_before_the_run() {
     let (code, said) = run(&json!([{ "pause": "zookeeper" }, { "run_for": "5s" }]));
     assert_eq!(code, Some(2), "{said}");
-    assert!(said.starts_with("error:") && said.contains("in era 4.1.2 there is none"), "{said}");
+    assert!(said.starts_with("error:") && said.contains("uses KRaft in release 4.1.2"), "{said}");
 }

@@ -1,11 +1,12 @@
-//! `trial eras FROM..TO`: what an upgrade would fix. What it says of a story is so when the story is run in both releases.
+//! Tests `trial eras FROM..TO`, which reports what an upgrade would fix. Its claims about a story must hold when the
+//! story is run in both releases.
 
 use serde_json::Value;
 use std::process::{Command, Output};
 
 fn trial(arguments: &[&str]) -> Output {
     let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
-    trial.args(arguments).env("NO_COLOR", "1").env_remove("COLUMNS").output().expect("it starts")
+    trial.args(arguments).env("NO_COLOR", "1").env_remove("COLUMNS").output().expect("the command starts")
 }
 
 fn said(arguments: &[&str]) -> String {
@@ -15,10 +16,10 @@ fn said(arguments: &[&str]) -> String {
 }
 
 fn objects(text: &str) -> Vec<Value> {
-    text.lines().map(|line| serde_json::from_str(line).expect("an object a line")).collect()
+    text.lines().map(|line| serde_json::from_str(line).expect("one JSON object per line")).collect()
 }
 
-/// Violations and losses of a story in a release.
+/// Returns the number of violations and the number of losses of a story in a release.
 fn came(story: &str, release: &str) -> (usize, usize) {
     let run = &objects(&String::from_utf8_lossy(
         &trial(&["run", story, "--era", release, "--format", "json"]).stdout,
@@ -28,7 +29,7 @@ fn came(story: &str, release: &str) -> (usize, usize) {
 }
 
 #[test]
-fn stories_fare_worse_in_the_release_that_has_the_flaw() {
+fn stories_have_worse_results_in_the_release_with_the_bug() {
     let changes = objects(&said(&["eras", "2.8.0..3.0.0", "--format", "json"]));
     let shown: Vec<&Value> = changes.iter().filter(|change| change["story"].is_object()).collect();
     assert!(shown.len() > 2, "{shown:?}");
@@ -50,14 +51,14 @@ fn stories_fare_worse_in_the_release_that_has_the_flaw() {
 fn a_story_of_one_fix_is_not_named_for_another_of_the_same_rule() {
     let changes = objects(&said(&["eras", "3.1.2..3.3.2", "--format", "json"]));
     let story = |number: &str| {
-        &changes.iter().find(|change| change["number"] == number).expect("it is listed")["story"]
+        &changes.iter().find(|change| change["number"] == number).expect("the change is listed")["story"]
     };
     assert_eq!(story("KAFKA-14379")["name"], "consumer/read-replica-unreachable");
     assert!(story("KAFKA-13767").is_null());
 }
 
 #[test]
-fn a_story_is_told_to_its_end_in_every_release_of_a_range() {
+fn a_story_runs_to_its_end_in_every_release_of_a_range() {
     for (release, answer) in
         [("2.6.3", "! Yes."), ("2.7.0", "! No."), ("3.2.3", "! No."), ("3.3.1", "! Yes.")]
     {
@@ -67,27 +68,30 @@ fn a_story_is_told_to_its_end_in_every_release_of_a_range() {
 }
 
 #[test]
-fn an_upgrade_names_what_changes_the_end_of_a_scenario() {
+fn an_upgrade_report_names_the_rule_that_changes_a_verdict() {
     let text = said(&["eras", "2.8.0..3.9.2", "truncation/diverging-fetch"]);
     assert!(text.contains("diverging-fetch makes the difference") && text.contains("KAFKA-13141"), "{text}");
     let same = said(&["eras", "3.9.1..3.9.2", "truncation/diverging-fetch"]);
-    assert!(same.contains("It ends as before."), "{same}");
+    assert!(same.contains("The result is the same in both releases."), "{same}");
 }
 
 #[test]
-fn an_upgrade_names_what_changes_the_lot_of_clients_though_no_promise_is_broken() {
+fn an_upgrade_report_names_the_effect_on_clients_even_without_a_violation() {
     let text = said(&["eras", "2.6.3..3.9.2", "producer/connection-timeout-missed"]);
-    assert!(text.contains("Clients fare better in 3.9.2") && text.contains("KAFKA-9893"), "{text}");
+    assert!(
+        text.contains("The result for clients is better in 3.9.2") && text.contains("KAFKA-9893"),
+        "{text}"
+    );
 }
 
 #[test]
-fn two_releases_are_read_like_any_and_bad_ones_refused() {
+fn a_range_accepts_release_lines_and_rejects_bad_releases() {
     let lines = said(&["eras", "3.9..3.9.2"]);
-    assert!(lines.contains("behaves as"), "{lines}");
+    assert!(lines.contains("has no known differences in behaviour"), "{lines}");
     for (arguments, expected) in [
-        (vec!["eras", "2.8.9..3.9"], "Kafka never made 2.8.9"),
+        (vec!["eras", "2.8.9..3.9"], "Kafka has no release 2.8.9"),
         (vec!["eras", "2.8..nine"], "nine"),
-        (vec!["eras", "truncation", "--format", "json"], "for an upgrade"),
+        (vec!["eras", "truncation", "--format", "json"], "apply only to an upgrade report"),
     ] {
         let output = trial(&arguments);
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();

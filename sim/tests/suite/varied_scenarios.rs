@@ -1,7 +1,8 @@
 //! Scenario files with seeded changes that often leave them valid: no accepted file may make a run or its story panic.
 //!
-//! `mutated_scenarios` damages the text, and so tests the parser. Here values, steps and settings are exchanged between the files
-//! of the repository, which tests combinations that no file has. Variant `n` is always made from seed `n`. A long run:
+//! `mutated_scenarios` damages the text, which tests the parser. This test exchanges values, steps and settings between
+//! the repository's files, which tests combinations that no file has. Variant `n` is always generated from seed `n`.
+//! For a long run:
 //!
 //! ```text
 //! TRIAL_VARIANTS=0..50000 cargo test --workspace --all-features --test suite varied_scenarios -- --nocapture
@@ -26,7 +27,7 @@ use trial::trace::Zoom;
 /// The variants that run unless `TRIAL_VARIANTS` names others.
 const USUAL_VARIANTS: Range<u64> = 0..400;
 
-/// A changed span of time may make a run very long: it is cut here.
+/// Limits the run of a variant, which a changed duration may make very long.
 const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes: Budget::MEMORY };
 
 /// The keys of a file that decide what happens in a run.
@@ -44,11 +45,12 @@ impl Random {
     }
 }
 
-/// Where a value is in a file.
+/// The location of a value in a file.
 struct Place {
-    /// Its JSON pointer.
+    /// The value's JSON pointer.
     pointer: String,
-    /// The pointer without indexes, and with digits removed from keys: `clients/producer-1` and `clients/producer-2` are one kind.
+    /// The pointer without indexes, and with digits removed from keys, so that `clients/producer-1` and
+    /// `clients/producer-2` have the same kind.
     kind: String,
 }
 
@@ -84,7 +86,7 @@ fn places(file: &Value) -> Vec<Place> {
     found
 }
 
-/// The scenario files of the repository, taken apart.
+/// The scenario files of the repository, and the values that they contain.
 struct Corpus {
     files: Vec<Value>,
     /// The different values that the files have in each kind of place.
@@ -179,7 +181,8 @@ fn releases_of(file: &Value) -> Vec<String> {
     file["verdicts"].as_object().expect("a file has verdicts").keys().cloned().collect()
 }
 
-/// Runs a variant, and returns whether it was accepted. One in four is told as a story. The others go on past a failed `expect`.
+/// Runs a variant, and returns whether it was accepted. One variant in four is rendered as a story. The others continue
+/// past a failed `expect`.
 fn accept_and_run(text: &str, number: u64) -> bool {
     let parsed = parse(Source::of("variant.json", text));
     let Ok(ready) = parsed.and_then(|parsed| validate(parsed, None, &[])) else { return false };

@@ -1,4 +1,5 @@
-//! What `trial view` writes: a trace that says at every moment what was so in the world, and a page that is one harmless file.
+//! Tests the output of `trial view`. The trace matches the world's state after every event, and the page is one
+//! self-contained file that escapes the user's text.
 
 use kafka::broker::view::Role;
 use kafka::ids::NodeId;
@@ -16,7 +17,7 @@ use trial::view::{Picture, mermaid, page, perfetto, trace};
 use trial::world::World;
 use trial::world::nodes::Status;
 
-/// Stories of all kinds: elections, groups, losses of power, quorums, partitions that move.
+/// A varied sample of stories: elections, groups, power losses, quorums and reassignments.
 const STORIES: [&str; 6] = [
     "truncation/high-watermark",
     "quorum/quick-restart-after-kill",
@@ -28,21 +29,21 @@ const STORIES: [&str; 6] = [
 
 fn story(name: &str) -> Ready {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name).with_extension("json");
-    parse::read(&path, None, &[]).expect("it is a scenario")
+    parse::read(&path, None, &[]).expect("a valid scenario")
 }
 
 fn seen(ready: &Ready, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
-    run_kept(ready, first_era(ready), seed_of(ready, None), Some(onlooker)).expect("it can be run")
+    run_kept(ready, first_era(ready), seed_of(ready, None), Some(onlooker)).expect("the scenario runs")
 }
 
-/// What a list of changes says after an event: the last entry up to it.
+/// Returns the value that a list of changes has after an event, which is its last entry up to that event.
 fn after(changes: &Value, event: u64) -> Value {
     let all = changes.as_array().expect("a list of changes");
     let until = all.iter().take_while(|change| change[0].as_u64().expect("an event") <= event);
     until.last().map_or(Value::Null, |change| change[1].clone())
 }
 
-/// Who runs, who is the controller, what each replica is, by looking at the world.
+/// Reads the state of the nodes, the controller, the replicas and the partitions directly from the world.
 fn looked_at(world: &World) -> Value {
     let nodes = &world.nodes;
     let lives: Vec<&str> = nodes
@@ -95,7 +96,7 @@ fn looked_at(world: &World) -> Value {
     json!({ "lives": lives, "controller": controller, "replicas": replicas, "states": states })
 }
 
-/// The same, as the trace has it.
+/// Reads the state that `looked_at` returns from the trace instead, as of `event`.
 fn as_told(trace: &Value, event: u64) -> Value {
     let list = |value: &Value| value.as_array().expect("a list").clone();
     let lives: Vec<Value> = list(&trace["nodes"]).iter().map(|node| after(&node["life"], event)).collect();
@@ -129,7 +130,7 @@ fn as_told(trace: &Value, event: u64) -> Value {
 }
 
 #[test]
-fn a_trace_says_at_any_moment_what_was_so() {
+fn a_trace_matches_the_world_at_sampled_events() {
     let mut compared = 0;
     for name in STORIES {
         let ready = story(name);
@@ -137,7 +138,7 @@ fn a_trace_says_at_any_moment_what_was_so() {
         let mut look = |world: &World| {
             let event = world.events() - 1;
             let has_begun = world.moments.as_ref().is_some_and(|moments| !moments.events.is_empty());
-            // No pattern of the run falls in with this.
+            // Samples about one event in 64 by a hash, so that no periodic pattern of the run aligns with the sample.
             if has_begun && event.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 58 == 0 {
                 moments.push((event, looked_at(world)));
             }
@@ -155,13 +156,13 @@ fn a_trace_says_at_any_moment_what_was_so() {
                 let told = told["replicas"].as_array().expect("a list");
                 assert!(
                     told.contains(replica),
-                    "{name}, after event {event}: {replica}\nis told as {told:?}"
+                    "{name}, after event {event}: {replica}\nthe trace has {told:?}"
                 );
             }
             compared += 1;
         }
     }
-    assert!(compared > 100, "only {compared} moments");
+    assert!(compared > 100, "only {compared} events were compared");
 }
 
 #[test]
@@ -176,10 +177,10 @@ fn a_message_that_was_held_arrives_later() {
 }
 
 #[test]
-fn whoever_looks_changes_nothing() {
+fn recording_a_run_does_not_change_its_hash() {
     let ready = story(STORIES[0]);
-    let plain = run(&ready, first_era(&ready), 7, false).expect("it can be run");
-    let kept = run_kept(&ready, first_era(&ready), 7, None).expect("it can be run");
+    let plain = run(&ready, first_era(&ready), 7, false).expect("the scenario runs");
+    let kept = run_kept(&ready, first_era(&ready), 7, None).expect("the scenario runs");
     assert_eq!(plain.hash, kept.hash);
 }
 
@@ -194,10 +195,12 @@ fn causes_of_a_violation_are_lines_of_the_story() {
         .as_array()
         .expect("a list")
         .iter()
-        .map(|place| story[place.as_u64().expect("a place") as usize]["text"].as_str().expect("a sentence"))
+        .map(|place| {
+            story[place.as_u64().expect("a line index") as usize]["text"].as_str().expect("a sentence")
+        })
         .collect();
     assert!(told.iter().any(|text| text.contains("m2")) && told.len() > 3, "{}: {told:#?}", why["of"]);
-    // Times never go back, and every cause is earlier.
+    // No cause is later than its effect, and the story's lines are in event order.
     let causes = trace["causes"].as_array().expect("a list");
     assert!(causes.iter().enumerate().all(|(event, back)| back.as_u64().expect("a number") <= event as u64));
     let moments: Vec<u64> = story.iter().map(|line| line["event"].as_u64().expect("an event")).collect();
@@ -205,16 +208,16 @@ fn causes_of_a_violation_are_lines_of_the_story() {
 }
 
 #[test]
-fn what_users_wrote_is_text_on_the_page() {
+fn user_text_is_escaped_on_the_page() {
     let text = std::fs::read_to_string(
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/truncation/high-watermark.json"),
     );
-    let mut scenario: Value = serde_json::from_str(&text.expect("it is there")).expect("JSON");
+    let mut scenario: Value = serde_json::from_str(&text.expect("the file exists")).expect("JSON");
     scenario["title"] =
         "<img src=x onerror=alert(1)> {{trace}} </title></script><script>alert(2)</script>".into();
-    let parsed = parse::parse(Source::of("<b>.json", &scenario.to_string())).expect("it is a scenario");
-    let ready = validate(parsed, None, &[]).expect("it can be run");
-    let result = run_kept(&ready, first_era(&ready), 0, None).expect("it can be run");
+    let parsed = parse::parse(Source::of("<b>.json", &scenario.to_string())).expect("a valid scenario");
+    let ready = validate(parsed, None, &[]).expect("the scenario runs");
+    let result = run_kept(&ready, first_era(&ready), 0, None).expect("the scenario runs");
     let picture = Picture::of_run(&ready, &result);
     let page = page::page(&trace::trace(&picture));
     assert!(page.len() < 1_000_000, "{} bytes", page.len());
@@ -228,7 +231,7 @@ fn what_users_wrote_is_text_on_the_page() {
 }
 
 #[test]
-fn modules_share_no_name_and_leave_nothing_to_load() {
+fn script_modules_share_no_name_and_import_nothing() {
     let page = page::page(&json!({ "head": { "title": "x" } }));
     let script =
         page.split("<script type=\"module\">").nth(1).and_then(|rest| rest.split("</script>").next());
@@ -241,14 +244,14 @@ fn modules_share_no_name_and_leave_nothing_to_load() {
         let name = declared.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
         assert!(name.is_empty() || known.insert(name), "{name} is declared twice");
     }
-    assert!(known.len() > 30, "the modules are where they are looked for: {known:?}");
+    assert!(known.len() > 30, "too few declarations were found: {known:?}");
     for word in ["\nimport ", "\nexport ", "innerHTML"] {
         assert!(!script.contains(word), "{word}");
     }
 }
 
 #[test]
-fn a_recording_is_shown_as_ours_plays_it() {
+fn a_recording_is_shown_as_the_simulator_replays_it() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("vectors/clusters/2.8.2");
     let mut files: Vec<_> =
         std::fs::read_dir(folder).expect("recordings").map(|file| file.expect("a file").path()).collect();
@@ -257,22 +260,22 @@ fn a_recording_is_shown_as_ours_plays_it() {
         .iter()
         .find(|file| file.extension().is_some_and(|ending| ending == "json"))
         .expect("a recording");
-    let recording = Recording::read(file).expect("it is a recording");
-    let played = play_kept(&recording).expect("it can be played");
+    let recording = Recording::read(file).expect("a valid recording");
+    let played = play_kept(&recording).expect("the recording can be replayed");
     let trace = trace::trace(&Picture::of_recording(&recording, &played));
     let steps = trace["story"].as_array().expect("a list").iter().filter(|line| line["kind"] == "step");
     assert_eq!(steps.count(), recording.steps.len());
     assert!(trace["messages"].as_array().is_some_and(|messages| messages.len() > 100));
 }
 
-/// Calls `trial view` in a folder: its exit code, and what it says.
+/// Runs `trial view` in a folder. Returns the exit code and all output.
 fn call(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     trial(folder, &[&["view"], arguments].concat())
 }
 
 fn trial(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
-    let output = command.args(arguments).current_dir(folder).output().expect("it can be called");
+    let output = command.args(arguments).current_dir(folder).output().expect("the command starts");
     (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
@@ -284,10 +287,10 @@ fn the_command_writes_a_page_and_overwrites_nothing_else() {
         assert_eq!(call(folder.path(), &[story]).0, Some(0));
     }
     let page = folder.path().join("high-watermark.html");
-    assert!(std::fs::read_to_string(&page).expect("it is there").starts_with("<!doctype html>"));
-    std::fs::write(&page, "mine").expect("it can be written");
+    assert!(std::fs::read_to_string(&page).expect("the file exists").starts_with("<!doctype html>"));
+    std::fs::write(&page, "mine").expect("the file can be written");
     let (code, said) = call(folder.path(), &[story]);
-    assert!(code == Some(2) && said.contains("is there already"), "{said}");
+    assert!(code == Some(2) && said.contains("already exists"), "{said}");
     let (code, trace) = call(folder.path(), &[story, "--format", "trace", "--beside", "0.11.0"]);
     let trace: Value = serde_json::from_str(&trace).expect("JSON");
     assert_eq!((code, &trace["beside"]["head"]["era"]), (Some(0), &json!("0.11.0.3")));
@@ -305,11 +308,11 @@ fn a_sweep_is_drawn_as_bars() {
         let (code, said) = trial(folder.path(), &sweep);
         assert_eq!(code, Some(0), "{said}");
     }
-    let page = std::fs::read_to_string(folder.path().join("min-isr-sweep.html")).expect("it is there");
+    let page = std::fs::read_to_string(folder.path().join("min-isr-sweep.html")).expect("the file exists");
     assert_eq!(page.matches("<section>").count(), 2, "{page}");
     assert!(page.contains("<h2>min.insync.replicas=3</h2>") && page.contains("<b class=\"kept\">"), "{page}");
     assert!(page.contains("longest without a leader") && !page.contains("{{"), "{page}");
-    std::fs::write(folder.path().join("mine"), "mine").expect("it can be written");
+    std::fs::write(folder.path().join("mine"), "mine").expect("the file can be written");
     for bad in [&["--format", "html", "-o", "mine"][..], &["--format", "text", "-o", "new.html"]] {
         let (code, said) = trial(folder.path(), &[&sweep[..4], bad].concat());
         assert_eq!(code, Some(2), "{said}");

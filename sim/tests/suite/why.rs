@@ -1,4 +1,5 @@
-//! Why: the slice is short and names what decided, the counterfactual names the rule, the chances say when.
+//! Tests `trial why`. The slice of the story is short and has the decisive events, the counterfactual names the rule,
+//! and the probability chart shows when the failure was decided.
 
 use kafka::era::Era;
 use std::path::Path;
@@ -39,29 +40,29 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
     }
     assert!(said.contains("with truncation: to-epoch-end (KIP-101, 0.11.0.0) it holds"), "{said}");
     assert!(said.contains("without `kill broker-2` it holds"), "{said}");
-    assert!(said.contains("How likely it was") && said.contains("│"), "{said}");
+    assert!(said.contains("Probability of the failure") && said.contains("│"), "{said}");
 }
 
 #[test]
-fn the_data_says_the_same_twice() {
+fn the_json_output_is_the_same_in_two_runs() {
     let path = file("truncation/diverging-fetch.json");
     let arguments = ["why", &path, "--era", "2.8.0", "--moments", "12", "--futures", "3", "--format", "json"];
     let [one, other] = [trial(&arguments), trial(&arguments)];
     assert_eq!(one.stdout, other.stdout);
-    let data: serde_json::Value = serde_json::from_slice(&one.stdout).expect("it is JSON");
+    let data: serde_json::Value = serde_json::from_slice(&one.stdout).expect("the text is JSON");
     assert_eq!(data["failure"], "acked-durable");
     assert_eq!(data["reason"]["rules"][0]["source"], "KAFKA-13141");
     let chances = data["chances"].as_array().expect("a list");
     assert!(chances.len() >= 6, "{}", chances.len());
     assert!(chances.iter().all(|chance| chance["futures"] == 3));
-    let last = chances.last().expect("there is one");
-    assert_eq!(last["failed"], 3, "at the end it is certain");
+    let last = chances.last().expect("there is a last point");
+    assert_eq!(last["failed"], 3, "at the last point every rerun fails");
     let none = trial(&["why", &path, "--era", "2.8.0", "--futures", "0", "--format", "json"]);
-    let data: serde_json::Value = serde_json::from_slice(&none.stdout).expect("it is JSON");
+    let data: serde_json::Value = serde_json::from_slice(&none.stdout).expect("the text is JSON");
     assert_eq!(data["chances"], serde_json::json!([]));
 }
 
-/// What `trial why` says of a scenario in one release: as text, or with `--format json`.
+/// Returns the output of `trial why` for a scenario in one release, with the extra arguments `more`.
 fn why(name: &str, era: &str, more: &[&str]) -> String {
     let output = trial(&[&["why", &file(name), "--era", era, "--futures", "0"], more].concat());
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
@@ -105,7 +106,7 @@ fn every_known_flaw_has_a_section_whose_scenario_is_attributed_to_it() {
 }
 
 #[test]
-fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
+fn the_causal_chain_of_a_kraft_or_transaction_failure_is_shown() {
     for (name, era, parts) in [
         (
             "quorum/metadata-directory-lost.json",
@@ -113,8 +114,8 @@ fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
             &["leads the metadata quorum", "ends at offset 0", "docs/known-flaws.md#metadata-in-page-cache"]
                 [..],
         ),
-        ("quorum/pending-isr-change-lost.json", "4.4", &["wants ISR {0,1} → {0,1,2}", "ISR {0} → {0,1}"]),
-        ("transactions/late-end-txn.json", "3.9", &["ABORTS, and tells", "EndTxn requests was still"]),
+        ("quorum/pending-isr-change-lost.json", "4.4", &["proposes ISR {0,1} → {0,1,2}", "ISR {0} → {0,1}"]),
+        ("transactions/late-end-txn.json", "3.9", &["ABORTS, sends markers to", "EndTxn requests was still"]),
     ] {
         let said = why(name, era, &[]);
         let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -123,8 +124,8 @@ fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
     }
 }
 
-/// The planted mistake stands for a bug in Trial. It shows only while a leader has not heard of its replacement, and
-/// the rule `commit-news` of 4.1 makes that time shorter.
+/// The planted bug represents a bug in Trial. It shows only while a leader does not know that it was replaced, and the
+/// rule `commit-news` of 4.1 shortens that time.
 const DEPENDS_ON_TIMING: &str = r#"{
   "title": "A planted mistake that shows only while the old leader has not heard of an election",
   "cluster": {
@@ -158,5 +159,5 @@ fn a_rule_that_only_changes_the_timing_is_no_cause() {
     let said = why(&path.display().to_string(), "4.0", &[]);
     assert!(said.contains("commit-news: at-once; that does not show a cause"), "{said}");
     assert!(said.contains("No cause was found. This may be a bug in Trial"), "{said}");
-    assert!(!said.contains("KAFKA-14145") && !said.contains("no later release"), "{said}");
+    assert!(!said.contains("KAFKA-14145") && !said.contains("Known flaw"), "{said}");
 }

@@ -1,5 +1,5 @@
-//! Scenarios are read and written: what is written reads as the same, in the style of the files that are there; and what
-//! a lenient run did is a scenario that runs to the same hash.
+//! Tests the scenario writer. A written scenario parses to the same value and has the style of the repository's files,
+//! and the steps that a lenient run executed form a scenario with the same hash.
 
 use std::path::{Path, PathBuf};
 use trial::scenario::file::{Scenario, Ties};
@@ -31,7 +31,7 @@ fn ready(text: &str) -> Ready {
 }
 
 #[test]
-fn every_scenario_is_written_as_it_reads() {
+fn every_scenario_survives_writing_and_parsing() {
     let mut paths = Vec::new();
     walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios"), &mut paths);
     assert!(paths.len() > 30);
@@ -52,7 +52,7 @@ fn every_scenario_is_written_as_it_reads() {
     }
 }
 
-/// Every key, word and form of the grammar that a committed scenario may happen not to use.
+/// Every key, word and form of the grammar that the repository's scenarios might not use.
 const FORMS: &str = r#"{
   "$schema": "x", "title": "\"quoted\" ö", "lesson": "l", "seed": 18446744073709551615, "ties": "drawn",
   "cluster": {
@@ -86,7 +86,7 @@ const FORMS: &str = r#"{
 }"#;
 
 #[test]
-fn every_form_is_written_as_it_reads() {
+fn every_form_survives_writing_and_parsing() {
     let first = scenario("forms.json", FORMS);
     assert_eq!((first.seed, first.ties), (Some(u64::MAX), Ties::Drawn));
     let text = write(&first);
@@ -95,7 +95,7 @@ fn every_form_is_written_as_it_reads() {
 }
 
 #[test]
-fn the_style_is_that_of_the_files() {
+fn the_writer_uses_the_style_of_the_scenario_files() {
     let text = r#"{
   "format": 2,
   "title": "t",
@@ -142,10 +142,10 @@ const PLAN: &str = r#"{
 }"#;
 
 #[test]
-fn a_lenient_run_passes_over_what_cannot_be_and_says_what_was() {
+fn a_lenient_run_skips_impossible_steps_and_returns_the_executed_ones() {
     let plan = ready(PLAN);
     let era = first_era(&plan);
-    assert!(run(&plan, era, 5, false).is_err(), "strictly it cannot run");
+    assert!(run(&plan, era, 5, false).is_err(), "a strict run must abort");
     let (result, realised) = realise(&plan, era, 5, false, Budget::default(), None);
     let verbs: Vec<String> = realised.steps.iter().map(|step| format!("{step:?}")).collect();
     assert_eq!(verbs.len(), 5, "{verbs:?}");

@@ -1,4 +1,4 @@
-//! Worlds for checkers: random ones, and those with a planted fault.
+//! Test worlds for the checkers: random worlds, and worlds with a planted fault.
 
 pub mod planted;
 pub mod random;

@@ -1,4 +1,4 @@
-//! Worlds in which something was done for a checker to see, or for it to let pass.
+//! Worlds with a planted fault that a checker must either report or allow.
 
 use trial::scenario::eras;
 use trial::scenario::parse::parse;
@@ -7,14 +7,15 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::world::World;
 
-/// What broke in a run of these steps, in order, and what was lost, with the declaration that allowed it.
+/// The properties that a run violated, in order, and the records that it lost, each with the declaration that allowed
+/// the loss.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Outcome {
     pub violates: Vec<String>,
     pub loses: Vec<(String, Option<&'static str>)>,
 }
 
-/// Runs a cluster of three brokers with the topic `orders` on brokers 0 and 1, in an era, beside a full look.
+/// Runs three brokers with the topic `orders` on brokers 0 and 1. The checkers are compared with a full recomputation.
 pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     let text = format!(
         r#"{{
@@ -37,7 +38,7 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     let parsed = parse(Source::of("planted.json", &text));
     let ready = parsed.and_then(|parsed| validate(parsed, None, &[]));
     let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
-    let era = eras::read(era).expect("it is on the ladder");
+    let era = eras::read(era).expect("a known release");
     let prepare = |world: &mut World| world.checks.compare_with_full();
     let result = run_prepared(&ready, &era, 0, false, Budget::default(), &prepare);
     let result = result.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
@@ -46,8 +47,8 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     Outcome { violates: result.verdict.violates, loses }
 }
 
-/// `m1` is acknowledged with the ISR {0, 1}, `m2` with {0}; then `min.insync.replicas` becomes `then`, and broker-0 alone
-/// loses its page cache.
+/// `m1` is acknowledged with the ISR {0, 1} and, if `minimum` is 1, `m2` with the ISR {0}. Then `min.insync.replicas`
+/// changes to `then`, and only broker-0 loses its page cache.
 pub fn one_page_cache_is_lost(minimum: u32, then: u32) -> Outcome {
     let second = match minimum {
         1 => r#"{ "produce": { "to": "orders-0", "value": "m2" } }, { "run_until": { "acked": "m2" } },"#,
@@ -72,7 +73,7 @@ pub fn one_page_cache_is_lost(minimum: u32, then: u32) -> Outcome {
     run("2.8.2", &format!(r#", "min.insync.replicas": {minimum}"#), "", &steps)
 }
 
-/// A follower is told late that it is let go, and fetches on meanwhile.
+/// A follower that is shutting down receives StopReplica late, and keeps fetching until then.
 pub const A_LEAVING_BROKER_FETCHES_ON: &str = r#"
     { "hold": { "api": "StopReplica", "to": "broker-1" } },
     { "hold": { "api": "ControlledShutdown", "from": "broker-1", "response": true } },
@@ -81,7 +82,8 @@ pub const A_LEAVING_BROKER_FETCHES_ON: &str = r#"
     { "release": "all" },
     { "run_for": "5s" }"#;
 
-/// A consumer that has read `m3` sleeps while broker-1, which never had it, leads and writes `x3` in its place and `x4`.
+/// A consumer reads `m3` and is paused. broker-1, which never had `m3`, becomes the leader and appends `x3` at the same
+/// offset, and then `x4`.
 pub const A_CONSUMER_SLEEPS_THROUGH_AN_UNCLEAN_ELECTION: &str = r#"
     { "produce": { "to": "orders-0", "values": ["m1", "m2"] } },
     { "run_until": { "read": ["m1", "m2"] } },

@@ -1,8 +1,8 @@
 //! Small clusters in which anything may fail: three brokers, two partitions with three replicas, a producer and two
 //! consumers.
 //!
-//! A world is data: settings, and faults one after the other with the time between them. The end is always the same:
-//! everything is mended and the cluster is given time.
+//! A world is described by data: its settings, and a sequence of faults with the time between them. At the end all
+//! faults are healed and the cluster gets time to recover.
 
 use kafka::command::{Command, ProducerRecord, SendId, StartAt};
 use kafka::era::Era;
@@ -24,18 +24,18 @@ use trial::world::{EventId, Survives, World};
 /// Which faults a world may have.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Faults {
-    /// All of them; a broken release may break what it breaks.
+    /// Any fault. Properties may be violated.
     Any,
-    /// What Kafka promises to survive: of all machines one may lose power, once, while every replica is in the ISR.
+    /// Only faults that Kafka promises to survive: one machine may lose power, once, while every replica is in the ISR.
     Harmless,
 }
 
-/// A world.
+/// The description of a random world.
 #[derive(Clone, Debug)]
 struct Plan {
     seed: u64,
     settings: Settings,
-    /// Milliseconds to wait, and what happens then.
+    /// Each fault, with the milliseconds to wait before it.
     faults: Vec<(u64, Fault)>,
 }
 
@@ -54,7 +54,7 @@ struct Settings {
     power_losses: bool,
 }
 
-/// A broker, by its place among three.
+/// The index of one of the three brokers.
 type Place = u16;
 
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ enum Fault {
     ElectPreferred,
 }
 
-/// Somebody that a broker talks to.
+/// The peer of a broker in a network fault.
 #[derive(Copy, Clone, Debug)]
 enum Other {
     ZooKeeper,
@@ -141,14 +141,15 @@ fn plans(kind: Faults) -> impl Strategy<Value = Plan> {
         .prop_map(|(seed, settings, faults)| Plan { seed, settings, faults })
 }
 
-/// Draws worlds of an era and runs them, each compared with full looks; of [`Faults::Harmless`] nothing may break.
+/// Generates worlds for a release and runs them, comparing the checkers with a full recomputation. With
+/// [`Faults::Harmless`], no property may be violated.
 pub fn check_worlds(era: &str, kind: Faults, worlds: u32) {
-    let era = eras::read(era).expect("it is on the ladder");
+    let era = eras::read(era).expect("a known release");
     let worlds =
         std::env::var("TRIAL_WORLDS").map_or(worlds, |text| text.parse().expect("a number of worlds"));
     let config =
         Config { cases: worlds, failure_persistence: None, max_shrink_iters: 300, ..Config::default() };
-    // Each era has worlds of its own.
+    // Each release gets different worlds.
     let mut seed = [kind as u8; 32];
     seed.iter_mut().zip(era.release.to_string().bytes()).for_each(|(byte, of_era)| *byte = of_era);
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);
@@ -169,7 +170,7 @@ pub fn check_worlds(era: &str, kind: Faults, worlds: u32) {
                     std::fs::write(&file, story).expect("the story can be written");
                     format!("its story is in {file}")
                 }
-                Err(_) => "it panics".to_owned(),
+                Err(_) => "the recorded run panics".to_owned(),
             };
             panic!("era {era}: {reason}\nthe smallest such world ({told}): {plan:#?}");
         }
@@ -208,7 +209,7 @@ fn partitions() -> [TopicPartition; 2] {
     [TopicPartition::new("t", 0), TopicPartition::new("t", 1)]
 }
 
-/// A cluster that has just come up.
+/// Returns a cluster that has just started.
 fn cluster(era: &Era, plan: &Plan, record: bool) -> World {
     let Settings {
         lag_ms,
@@ -264,10 +265,10 @@ fn pass(world: &mut World, millis: u64) {
 
 fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
     let mut world = cluster(era, plan, record);
-    let [zookeeper, producer, reader] =
-        ["zookeeper", "producer-1", "consumer-2"].map(|name| world.nodes.find(name).expect("it is there"));
-    let consumer = world.nodes.find("consumer-1").expect("it is there");
-    let operator = world.nodes.find("operator").expect("it is there");
+    let [zookeeper, producer, reader] = ["zookeeper", "producer-1", "consumer-2"]
+        .map(|name| world.nodes.find(name).expect("the node exists"));
+    let consumer = world.nodes.find("consumer-1").expect("the node exists");
+    let operator = world.nodes.find("operator").expect("the node exists");
     let began = world.now();
     let lasts: u64 = plan.faults.iter().map(|(wait, _)| wait).sum::<u64>() + 10_000;
     for number in 0..lasts / plan.settings.send_every_ms {
@@ -280,7 +281,7 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
         };
         world.command_at(began + Micros(number * plan.settings.send_every_ms * 1000), producer, command);
     }
-    // Somebody who asks for the end again and again.
+    // A second consumer repeatedly seeks to the end of the partitions.
     for number in 0..lasts / 3000 {
         let ends = partitions().map(|partition| (partition, StartAt::Latest)).to_vec();
         world.command_at(began + Micros(number * 3_000_000), reader, Command::Assign(ends));
@@ -307,10 +308,10 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
                 } else if calm && !power_lost {
                     power_lost = true;
                     world.power_off(broker(place), *survives);
-                    // It comes back when its session is gone and others have taken over, and nothing else fails until
-                    // what it lost is copied back. In ZooKeeper mode Kafka promises no more: nobody notices that a disk
-                    // came back with less, so that a replica that is still in the ISR, or its last member, leads
-                    // without what it had acknowledged (KIP-966).
+                    // The broker restarts after its session has expired and other brokers have taken over, and nothing
+                    // else fails until it has replicated the lost records again. In ZooKeeper mode Kafka promises no
+                    // more than that: a disk that lost data is not detected, so a replica that is still in the ISR, or
+                    // is its last member, can lead without records that it had acknowledged (KIP-966).
                     pass(&mut world, plan.settings.session_ms * 2 + wait % 5000);
                     let give_up = world.now() + Micros(60_000_000);
                     while world.now() < give_up {
@@ -341,9 +342,10 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
         BROKERS.into_iter().for_each(|broker| world.restart(broker));
         pass(&mut world, 2000);
     }
-    // An ISR change may be pending for ever: up to 2.8 because another's answer discarded it (KAFKA-12686), later
-    // still if the controller lost its connection while it wrote, and its second attempt met its own first
-    // (KafkaZkClient does not look whose the newer version is). Only another leader epoch ends that.
+    // An ISR change may stay pending forever. Up to 2.8, the response to another change can discard it (KAFKA-12686).
+    // In later releases too, the controller can lose its connection during the write, and the retry then conflicts with
+    // the first attempt (KafkaZkClient does not check which writer created the newer version). Only a new leader epoch
+    // clears the pending change.
     for broker in BROKERS {
         if !is_whole(&world) {
             tell_step(&mut world, "rolling restart");
@@ -361,13 +363,13 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
     world
 }
 
-/// A heading of the story, if it is told.
+/// Adds a step heading to the story, if the run is recorded.
 fn tell_step(world: &mut World, text: &str) {
     let now = world.now();
     world.recorder.step(now, text);
 }
 
-/// Whether every machine that lost something has what is committed again, and is in the ISR.
+/// Whether every broker that lost data has all committed records again, and is in the ISR.
 fn has_healed(world: &World) -> bool {
     let history = &world.checks.history;
     partitions()

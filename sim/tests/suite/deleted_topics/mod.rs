@@ -1,6 +1,6 @@
 //! A topic is deleted and created again, and a reassignment is cancelled, while the cluster is in use.
 //!
-//! Every run compares the checkers with their recomputation from scratch. `TRIAL_SEEDS=0..20` runs more seeds.
+//! Every run compares the checkers with a full recomputation. `TRIAL_SEEDS=0..20` runs more seeds.
 
 use crate::json_files;
 use kafka::messages::ApiKey;
@@ -30,7 +30,8 @@ struct Sweep {
     not_held: BTreeMap<String, Vec<String>>,
 }
 
-/// One way to have a message in flight while its topic is deleted. Its request and its response are held in separate runs.
+/// One way to have a message in flight while its topic is deleted. The request and the response are held in separate
+/// runs.
 #[derive(Deserialize, Default)]
 #[serde(default, deny_unknown_fields)]
 struct Row {
@@ -42,7 +43,8 @@ struct Row {
     prepare: Vec<Value>,
     /// The steps that make a node send the request.
     cause: Vec<Value>,
-    /// Whether the deletion cannot complete while the message is held. Then it is released before the topic is created again.
+    /// Whether the deletion cannot complete while the message is held. If so, the message is released before the topic
+    /// is created again.
     blocks_deletion: bool,
     /// The steps at the end.
     check: Vec<Value>,
@@ -67,7 +69,8 @@ fn failures(name: &str, text: &str) -> Vec<String> {
     let prepare = |world: &mut World| world.checks.compare_with_full();
     let mut failures = Vec::new();
     for (era, seed) in ready.eras.iter().flat_map(|era| seeds.clone().map(move |seed| (era, seed))) {
-        let run = || run_prepared(&ready, era, seed, false, Budget::default(), &prepare).expect("it runs");
+        let run =
+            || run_prepared(&ready, era, seed, false, Budget::default(), &prepare).expect("the run starts");
         let lines = match std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
             Ok(result) => differences(ready.verdict(era), &result),
             Err(_) => vec!["the run panicked".to_owned()],
@@ -112,7 +115,7 @@ fn hold_every_message(controller: &str) {
     for (name, rows) in &sweep.held {
         let api = ApiKey::called(name).expect("a row names an API");
         let has_api = |release: &&String| {
-            api.newest_version(eras::read(release).expect("it is a release").release).is_some()
+            api.newest_version(eras::read(release).expect("a known release").release).is_some()
         };
         let rows = rows.iter().enumerate();
         for (index, row) in rows.filter(|(_, row)| row.only.as_ref().is_none_or(|only| only == controller)) {

@@ -1,5 +1,5 @@
-//! What the tests of log and disk share: vectors, settings, records.
-#![allow(dead_code, reason = "each test file uses its part")]
+//! Helpers shared by the log and disk tests: test vectors, settings and records.
+#![allow(dead_code, reason = "each test file uses only some of these helpers")]
 
 use bytes::Bytes;
 use flate2::read::GzDecoder;
@@ -18,7 +18,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use trial::disk::SimDisk;
 
-/// The folder of a vector.
+/// Returns the path of a test vector.
 pub fn vector(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("vectors").join(path)
 }
@@ -35,12 +35,12 @@ pub fn text(path: &str) -> String {
     text
 }
 
-/// One JSON object a line.
+/// Reads a test vector that has one JSON object per line.
 pub fn lines(path: &str) -> Vec<Value> {
     text(path).lines().map(|line| serde_json::from_str(line).expect("a vector is JSON")).collect()
 }
 
-/// The facts of a recorded directory.
+/// Reads the facts file of a recorded directory, which describes its contents.
 pub fn facts(set: &str, case: &str) -> Value {
     serde_json::from_str(&text(&format!("{set}/{case}/facts.json.gz"))).expect("facts are JSON")
 }
@@ -51,7 +51,7 @@ pub fn cases(set: &str) -> Vec<String> {
         .expect("the vector is committed")
         .map(|entry| entry.expect("readable"))
         .filter(|entry| entry.path().join("facts.json.gz").exists())
-        .map(|entry| entry.file_name().into_string().expect("plain names"))
+        .map(|entry| entry.file_name().into_string().expect("file names are UTF-8"))
         .collect();
     names.sort();
     names
@@ -72,17 +72,17 @@ pub fn recorded(set: &str, case: &str) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// Bytes from hex.
+/// Decodes a hex string.
 pub fn hex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).expect("hex")).collect()
 }
 
-/// A whole number in a vector.
+/// Reads an integer from a test vector.
 pub fn number(value: &Value) -> i64 {
-    value.as_i64().unwrap_or_else(|| panic!("a number: {value}"))
+    value.as_i64().unwrap_or_else(|| panic!("expected a number: {value}"))
 }
 
-/// Settings that never roll and never flush by themselves.
+/// Returns topic settings with which a test's log never rolls or flushes by itself.
 pub fn config() -> TopicConfig {
     TopicConfig {
         segment_bytes: 1 << 30,
@@ -100,12 +100,12 @@ pub fn config() -> TopicConfig {
     }
 }
 
-/// The rules of a release.
+/// Returns the log rules of a release.
 pub fn rules(release: &str) -> LogRules {
     LogRules::of(&era(release))
 }
 
-/// A release.
+/// Parses a release name.
 pub fn era(release: &str) -> Era {
     Era::parse(release).expect("a release")
 }
@@ -129,12 +129,12 @@ pub fn new_log(release: &str, config: &TopicConfig, disk: &mut SimDisk) -> Parti
         .expect("no fault")
 }
 
-/// A batch of `count` records, the first of which is stamped `timestamp`.
+/// Builds a batch of `count` records, the first of which has `timestamp`.
 pub fn batch(count: usize, value: &str, timestamp: i64) -> RecordBatch {
     records::build(&some_records(count, value, timestamp))
 }
 
-/// The same as a message set of format v1.
+/// Builds the records of [`batch`] as a message set of format v1.
 pub fn message_set(count: usize, value: &str, timestamp: i64) -> RecordSet {
     RecordSet::build(MessageFormat::V1, &some_records(count, value, timestamp))
 }
@@ -153,7 +153,7 @@ pub fn append(log: &mut PartitionLog, batch: RecordBatch, epoch: i32, disk: &mut
     log.append_as_leader(batch, LeaderEpoch(epoch), Time::ZERO, Timestamp(1), disk).expect("no fault")
 }
 
-/// Writes a file, whole.
+/// Replaces the contents of a file.
 pub fn write(disk: &mut SimDisk, path: &str, bytes: &[u8]) {
     let file = disk.open(path, true).expect("no fault");
     disk.truncate(file, 0).expect("no fault");

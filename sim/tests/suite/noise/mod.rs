@@ -1,5 +1,5 @@
-//! Noise: a scenario that fails, with much around it that has nothing to do with it. More brokers, topics, partitions,
-//! clients and records, faults elsewhere, settings, longer waits. Each piece is added only if the scenario still fails so.
+//! Adds noise to a failing scenario: unrelated brokers, topics, partitions, clients, records, faults, settings and
+//! longer waits. Each piece is kept only if the scenario still has the same failure.
 
 use trial::scenario::file::Scenario;
 use trial::scenario::step::Step;
@@ -7,14 +7,14 @@ use trial::scenario::words::Table;
 use trial::why::case::Case;
 use trial::why::failure::Failure;
 
-/// The scenario with noise, as far as it still fails so.
+/// Returns the scenario with all the noise that preserves its failure.
 pub fn noisy(case: &Case, failure: &Failure) -> Case {
     let mut case = case.clone();
     let still_fails = |case: &Case| {
         let gone = case.first(false);
         gone.is_ok_and(|gone| gone.unmet.is_empty() && failure.is_in(&gone.result))
     };
-    assert!(still_fails(&case), "it fails to begin with");
+    assert!(still_fails(&case), "the scenario must fail without noise");
     let keep = |case: &mut Case, change: &dyn Fn(&mut Scenario)| {
         let mut louder = case.clone();
         change(&mut louder.plan);
@@ -81,7 +81,7 @@ pub fn noisy(case: &Case, failure: &Failure) -> Case {
     let mut place = 0;
     for piece in &pieces {
         let step: Step = serde_json::from_str(piece).expect("a step");
-        // The next place at which it does no harm.
+        // Finds the next position at which the step preserves the failure.
         while place <= steps(&case) {
             let mut louder = case.clone();
             louder.plan.steps.insert(place, step.clone());
@@ -97,7 +97,7 @@ pub fn noisy(case: &Case, failure: &Failure) -> Case {
         }
     }
     case.plan.steps.push(Step::RunFor(span("5s")));
-    assert!(still_fails(&case), "it still fails");
+    assert!(still_fails(&case), "the scenario must still fail with noise");
     case
 }
 
@@ -106,5 +106,5 @@ fn steps(case: &Case) -> usize {
 }
 
 fn span(text: &str) -> trial::scenario::words::Span {
-    trial::scenario::words::Span::parse(text).expect("a span")
+    trial::scenario::words::Span::parse(text).expect("a duration")
 }
