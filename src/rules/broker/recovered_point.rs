@@ -1,4 +1,5 @@
-//! Log recovery checks only records after the recovery point, so the recovery point must not pass unflushed records.
+//! Log recovery skips the segments that end before the recovery point, so the recovery point must not pass unflushed
+//! records.
 
 use crate::era::Release;
 use crate::ids::Offset;

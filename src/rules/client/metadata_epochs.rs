@@ -16,11 +16,11 @@ rule! {
         /// The client ignores metadata with an older leader epoch, but only from brokers of 2.4 or later. Older brokers
         /// could send a wrong epoch.
         NewerReliableEpoch("newer-reliable-epoch", "KAFKA-9212", [(Release::new(2, 4, 0), Release::new(2, 8, 2))]),
-        /// The client ignores metadata with an older leader epoch, unless the topic id has changed. It misses the
-        /// change if a response in between reported the topic as missing.
+        /// The client ignores metadata with an older leader epoch from brokers of 2.4 or later, unless the topic id has
+        /// changed. It misses the change if a response in between reported the topic as missing.
         OfKnownTopic("of-known-topic", "KAFKA-12257", [(Release::new(3, 0, 0), Release::new(3, 0, 1))]),
-        /// The client ignores metadata with an older leader epoch, unless the topic id shows that the topic was
-        /// recreated.
+        /// The client ignores metadata with an older leader epoch from brokers of 2.4 or later, unless the topic id
+        /// shows that the topic was recreated.
         OfTopic("of-topic", "KAFKA-13488", [
             (Release::new(2, 8, 2), Release::new(3, 0, 0)),
             (Release::new(3, 0, 1), Release::NEXT),

@@ -22,14 +22,14 @@ rule! {
         /// A failed batch forces an abort. A stale epoch or a non-retriable coordinator error is fatal for the
         /// producer.
         Ends("ends", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// A producer whose id has expired at the coordinator aborts and continues with a new id. A stale epoch is
-        /// fatal.
+        /// A producer whose transactional id has expired at the coordinator aborts and continues with a new producer
+        /// id. A stale epoch is fatal.
         Recovers("recovers", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 0))]),
         /// If a leader reports a stale epoch, the producer may try to abort, and learns from its coordinator whether it
         /// is fenced.
         TriesToAbort("tries-to-abort", "KIP-588", [(Release::new(2, 7, 0), Release::new(4, 0, 0))]),
-        /// A producer whose id has expired fails permanently, because another producer may have done its work in the
-        /// meantime. After a stale epoch it may still try to abort.
+        /// A producer whose transactional id has expired fails permanently, because another producer may have done its
+        /// work in the meantime. After a stale epoch it may still try to abort.
         EndsIfForgotten("ends-if-forgotten", "KAFKA-18019", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }

@@ -1,4 +1,4 @@
-//! With many partitions, the round trips to ZooKeeper dominate the time of a failover.
+//! With many partitions, sequential round trips to ZooKeeper make a failover slow.
 
 use crate::era::Release;
 

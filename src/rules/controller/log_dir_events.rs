@@ -1,5 +1,5 @@
-//! A broker can survive the failure of one log directory only if the controller moves leadership off its offline
-//! replicas.
+//! A broker that keeps running after a log directory has failed stays registered. The controller therefore needs a
+//! separate notification to move leadership off the offline replicas.
 
 use crate::era::Release;
 

@@ -1,5 +1,5 @@
-//! Before 2.4 an operator cancels a reassignment by deleting its znode and then `/controller`. That works only if the
-//! controller that resigns clears its state.
+//! Before 2.4 an operator cancels a reassignment by deleting its znode and then `/controller`. That fails if the same
+//! broker is elected again and still has the reassignment in memory.
 
 use crate::era::Release;
 

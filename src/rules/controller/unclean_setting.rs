@@ -7,7 +7,7 @@ rule! {
     UncleanSetting("unclean-setting", Controlling) {
         /// The setting takes effect at the next election, whatever triggers it.
         AtNextElection("at-next-election", "before KAFKA-6835", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// The controller elects a leader as soon as the setting is enabled.
+        /// The controller elects leaders for the topic's offline partitions as soon as the setting is enabled.
         AtOnce("at-once", "KAFKA-6835", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }

@@ -10,7 +10,8 @@
 //!
 //! *Fails* is CommitFailedException: another member may own the partitions, and will process the records again. *In
 //! progress* is RebalanceInProgressException: the application should poll and retry. *Joins* means that the consumer
-//! rejoins, and *out* that it rejoins as a new member.
+//! rejoins, and *out* that it rejoins as a new member (from 3.2 it keeps its member id after ILLEGAL_GENERATION: see
+//! rule `illegal-generation`).
 
 use crate::command::CommitError;
 use crate::era::Release;
@@ -56,7 +57,8 @@ pub enum Then {
     Nothing,
     /// The consumer rejoins the group.
     Joins,
-    /// The consumer drops its membership, and rejoins as a new member.
+    /// The consumer resets its generation and rejoins. It also resets its member id, unless the rule
+    /// `illegal-generation` keeps it.
     IsOut,
 }
 

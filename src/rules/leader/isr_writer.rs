@@ -8,7 +8,8 @@ rule! {
         /// The leader writes the ISR itself, with a conditional write to ZooKeeper. The controller learns of the change
         /// later.
         LeaderWritesZooKeeper("leader-writes-zookeeper", "before KIP-497", [(Release::FIRST, Release::new(2, 7, 0))]),
-        /// The controller writes the ISR when the leader sends it an AlterPartition request.
+        /// The controller writes the ISR when the leader sends it an AlterPartition request (named AlterIsr before
+        /// 3.2).
         AlterPartition("alter-partition", "KIP-497", [(Release::new(2, 7, 0), Release::NEXT)]),
     }
 }

@@ -8,7 +8,7 @@ rule! {
         /// A voter without a leader waits for BeginQuorumEpoch. A leader that does not count it as a voter never sends
         /// one.
         Waits("waits", "before KAFKA-17030", [(Release::FIRST, Release::new(3, 9, 1))]),
-        /// A voter without a leader sends Fetch requests to the other voters to discover the leader.
+        /// A voter without a leader sends Fetch requests to other controllers to discover the leader.
         Asks("asks", "KAFKA-17030", [(Release::new(3, 9, 1), Release::NEXT)]),
     }
 }

@@ -8,7 +8,7 @@ rule! {
         /// The process keeps running after its Raft client has failed. It gets no new metadata, and does not respond to
         /// the quorum.
         RunsOn("runs-on", "before KAFKA-14693", [(Release::FIRST, Release::new(3, 4, 1))]),
-        /// The process exits when its Raft client fails.
+        /// The process halts when its Raft client fails.
         Ends("ends", "KAFKA-14693", [(Release::new(3, 4, 1), Release::NEXT)]),
     }
 }

@@ -1,4 +1,5 @@
-//! A partition that is missing from the coordinator's metadata may not be deleted, and may still need a marker.
+//! A partition that is missing from the coordinator's metadata either was deleted and needs no marker, or exists and is
+//! not known yet.
 //!
 //! A broker that has just started learns first which partitions it leads, and loads their transactions. It learns of
 //! all other partitions a moment later. A transaction can then complete without its markers, and `read_committed`
