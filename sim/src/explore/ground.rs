@@ -544,7 +544,7 @@ mod tests {
             asked.unwrap_err().to_string()
         };
         assert!(refused(&[("min.insync.replica", "2")]).contains("did you mean `min.insync.replicas`?"));
-        assert!(refused(&[("acks", "some")]).contains("it cannot be `some`"));
+        assert!(refused(&[("acks", "some")]).contains("`some` is not a valid value"));
         assert!(
             refused(&[("orders.retention.ms", "1000")]).contains("`orders` is not a broker, client or topic")
         );

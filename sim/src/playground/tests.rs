@@ -101,7 +101,7 @@ fn an_invalid_profile_is_rejected_as_on_the_command_line() {
     assert_eq!(about["answer"]["profiles"][0]["name"], "everything", "the default profile comes first");
     let subject = story("truncation/high-watermark");
     for (profile, what) in
-        [("quorum", "has no quorum of controllers"), ("quorums", "there is no profile `quorums`")]
+        [("quorum", "has no KRaft controller quorum"), ("quorums", "there is no profile `quorums`")]
     {
         let question =
             json!({ "do": "explore", "subject": subject, "profile": profile, "from": 1, "count": 1 });
