@@ -2,14 +2,13 @@
 //! control plane (`KafkaApis`, `ReplicaManager.applyDelta` and `becomeLeaderOrFollower`, `AlterPartitionManager`,
 //! `ConfigRepository`).
 //!
-//! | the control plane | through                    | ZooKeeper mode                     | KRaft mode                 |
-//! |-------------------|----------------------------|------------------------------------|----------------------------|
-//! | assigns roles     | `DataPlane::apply_roles`    | LeaderAndIsr                       | Partition, PartitionChange
-//! | | stops replicas    | `DataPlane::stop_replicas` | StopReplica                        | those two, RemoveTopic
-//! | | updates metadata  | `replicas.metadata`        | UpdateMetadata                     | all records
-//! | | provides configs  | [`ConfigRepository`]       | `/config/topics`                   | Config
-//! | | takes requests    | `DataPlane::next_control_request`     | state znodes; 2.7+: AlterPartition | AlterPartition
-//! |
+//! | control plane    | calls or provides      | ZooKeeper mode                     | KRaft mode                 |
+//! |------------------|------------------------|------------------------------------|----------------------------|
+//! | assigns roles    | `apply_roles`          | LeaderAndIsr                       | Partition, PartitionChange |
+//! | stops replicas   | `stop_replicas`        | StopReplica                        | those two, RemoveTopic     |
+//! | updates metadata | `replicas.metadata`    | UpdateMetadata                     | all records                |
+//! | provides configs | [`ConfigRepository`]   | `/config/topics`                   | Config                     |
+//! | takes requests   | `next_control_request` | state znodes; 2.7+: AlterPartition | AlterPartition             |
 //!
 //! The control plane validates epochs and senders. The code behind this interface does not know which control plane is
 //! in use.
@@ -44,11 +43,11 @@ pub trait ConfigRepository {
 /// Which leaders a replica can follow, and what it does when its leader is unavailable.
 #[derive(Copy, Clone)]
 pub(in crate::broker) enum Leaders<'a> {
-    /// Only leaders that are live in the metadata cache. With any other leader, or none, the replica keeps its role
-    /// (`makeFollowers`).
+    /// A replica follows only a leader that is live in the metadata cache. With any other leader, or none, the replica
+    /// keeps its role (`makeFollowers`).
     Alive,
-    /// Registered brokers, whose address the function returns. The replica becomes a follower even if its leader is not
-    /// registered (`applyLocalFollowersDelta`).
+    /// A replica fetches from any registered broker, whose address the function returns. The replica becomes a follower
+    /// even if its leader is not registered (`applyLocalFollowersDelta`).
     Registered(&'a dyn Fn(BrokerId) -> Option<NodeId>),
 }
 
@@ -63,7 +62,7 @@ pub enum ControlPlaneRequest {
     ProducerIds,
 }
 
-/// A broker without its control plane.
+/// The part of a broker that serves clients and followers: its replicas, replica fetchers and coordinators.
 #[derive(Clone, Debug)]
 pub struct DataPlane {
     pub(in crate::broker) config: Arc<BrokerConfig>,

@@ -41,7 +41,8 @@ pub enum InternalTopic {
     TransactionState,
 }
 
-/// The group coordinator with its cached deadline. The deadline is read after every step, but few steps change it.
+/// The group coordinator with its next timeout cached. The timeout is read after every input to the broker, but few
+/// inputs change it.
 #[derive(Clone, Debug)]
 pub(super) struct Groups {
     coordinator: Arc<GroupCoordinator>,
@@ -62,7 +63,7 @@ impl Groups {
         Arc::make_mut(&mut self.coordinator)
     }
 
-    /// Recomputes the cached deadline at the end of a step, if the coordinator was modified.
+    /// Recomputes the cached deadline after the broker has handled an input, if the group coordinator was modified.
     #[inline]
     pub(super) fn refresh_deadline(&mut self) {
         if !self.is_deadline_cached {

@@ -1,15 +1,17 @@
-//! Shifts a broker's periodic tasks to different points within their periods ([`crate::phases`]).
+//! Sets how far each periodic task of a broker is into its period, as if the broker had been running for a long time
+//! ([`crate::phases`]).
 
 use crate::broker::Broker;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
 
-/// A duration that is longer than any period counted from a broker's start.
+/// A duration that is longer than the period of any task that is scheduled from the broker's start time.
 const LONG: Micros = Micros::from_millis(24 * 3600 * 1000);
 
 impl Broker {
-    /// Simulates a long uptime by shifting each periodic task to the point in its period that `phase` returns.
+    /// Simulates a long uptime: `phase` returns, for each periodic task, the point in its period to which the task is
+    /// moved.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.data.replicas.shift_phases(now, phase);
         self.control.shift_phases(now, &self.data, phase);

@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 
 const TOPICS: [&str; 4] = ["t", "a.b", "__consumer_offsets", "__transaction_state"];
 
-/// The receiver of a request. A case is skipped in a cluster that has no such node.
+/// The node that receives a test case's request. The test case is skipped in a cluster that has no such node.
 #[derive(Copy, Clone, PartialEq, Debug)]
 enum To {
     /// Broker 1: the leader of all partitions, and the coordinator of all groups and transactions.
@@ -49,7 +49,7 @@ enum To {
     Voter,
 }
 
-/// Values that differ between clusters.
+/// The ids and epochs that the test requests need and that differ between the test clusters.
 struct Facts {
     era: Era,
     /// The producer of the transactional id `known`. Its transaction contains the partition of `__consumer_offsets`.
@@ -80,7 +80,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("control batch", Leader, produce_to("t-0", |it| it.attributes |= CONTROL), InvalidRecord),
             ("no sequence", Leader, produce_to("t-0", |it| it.producer_id = 5), InvalidRecord),
             ("unknown codec", Leader, produce_to("t-0", |it| it.attributes |= 5), UnknownServerError),
-            // Kafka: TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+            // Trial returns INVALID_REQUEST here. Kafka returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
             ("no transactional id", Leader, produce_to("t-0", |it| it.attributes |= TRANSACTIONAL), InvalidRequest),
         ],
         ApiKey::Fetch => vec![
@@ -113,7 +113,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             // Kafka throws when it looks up the broker's epoch, before it would return BROKER_NOT_AVAILABLE.
             ("unknown broker", ZkController, of_broker(api, 9), UnknownServerError),
         ],
-        // Both kinds of commit have the same checks, except for the empty group id.
+        // OffsetCommit and TxnOffsetCommit have the same checks, except for the empty group id.
         ApiKey::OffsetCommit | ApiKey::TxnOffsetCommit => {
             let by = (api == ApiKey::TxnOffsetCommit).then_some(producer);
             let (simple, long) = (("g", -1, ""), "g".repeat(40_000));
@@ -314,12 +314,12 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("not the leader", Voter, change_voter(api), NotLeaderOrFollower),
             ("kraft.version 0", Quorum, change_voter(api), UnsupportedVersion),
         ],
-        // ZooKeeper's protocol is not an API of Kafka.
+        // ZooKeeper's protocol is not an API of Kafka, so it has no test cases here.
         ApiKey::ZooKeeper => Vec::new(),
     }
 }
 
-/// The APIs whose cases run in `run_in_an_empty_cluster`.
+/// The APIs whose refusals are tested in `run_in_an_empty_cluster`, in a cluster without internal topics.
 const OF_AN_EMPTY_CLUSTER: [ApiKey; 2] = [ApiKey::FindCoordinator, ApiKey::ListTransactions];
 
 /// Sends a request in the newest version of its API, and returns the response.
@@ -338,7 +338,8 @@ fn errors(response: &Option<Response>) -> Vec<KafkaError> {
     KafkaError::ALL.iter().copied().filter(|error| words.contains(format!("{error:?}").as_str())).collect()
 }
 
-/// Creates the transaction and the marker that some cases need, and returns the transaction's producer.
+/// Creates the open transaction and the transaction marker that some test cases need. Returns the transaction's
+/// producer.
 fn prepare<N: Node>(network: &mut Network<N>) -> ProducerIdAndEpoch {
     let Some(Response::InitProducerId(answer)) = ask(network, 1, init("known", MINUTE, None)) else {
         panic!("InitProducerId is not answered")
@@ -350,7 +351,7 @@ fn prepare<N: Node>(network: &mut Network<N>) -> ProducerIdAndEpoch {
     producer
 }
 
-/// Runs the cases whose API and receiver the cluster has. Returns a line for each wrong response.
+/// Runs the test cases whose API and receiving node exist in the cluster. Returns a line for each wrong response.
 fn run<N: Node>(
     network: &mut Network<N>,
     facts: &Facts,

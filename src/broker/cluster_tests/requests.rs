@@ -1,4 +1,5 @@
-//! Requests for the table of refusals. Each builder takes the fields that the table varies.
+//! Builds the invalid requests that `refusals.rs` sends to brokers and controllers. Each builder takes the fields that
+//! the test cases vary.
 
 use super::tp;
 use crate::command::Placement;

@@ -56,7 +56,8 @@ pub struct QueuedChange {
 struct InFlight {
     request: AlterPartitionRequest,
     changes: Vec<(TopicPartition, QueuedChange)>,
-    /// False from a disconnect or NOT_CONTROLLER until `take_request` returns the request again.
+    /// Whether the AlterPartition request has been sent. False from a disconnect or NOT_CONTROLLER until `take_request`
+    /// returns the request again.
     sent: bool,
 }
 
@@ -105,14 +106,16 @@ impl AlterPartitionQueue {
         true
     }
 
-    /// Handles a new partition state from the controller. Depending on `rule`, drops the partition's queued change.
+    /// Handles a new partition state from the controller. In some releases (`rule`), drops the partition's queued ISR
+    /// change.
     pub fn on_leader_and_isr(&mut self, partition: TopicPartition, rule: IsrAnswer) {
         if rule.leader_and_isr_clears() {
             self.queued.remove(&partition);
         }
     }
 
-    /// Marks the changes of a deleted replica, so that their response is not applied to a new replica of the same name.
+    /// Marks the queued ISR changes of a deleted replica, so that their response is not applied to a new replica of the
+    /// same name.
     pub(in crate::broker) fn on_replica_deleted(&mut self, partition: TopicPartition) {
         let sent = self.in_flight.iter_mut().flat_map(|in_flight| &mut in_flight.changes);
         let sent = sent.filter(|(of, _)| *of == partition).map(|(_, change)| change);
@@ -174,7 +177,7 @@ impl AlterPartitionQueue {
             Ok(AlterPartitionResponse { error: None, partitions }) => {
                 let mut answered = Vec::new();
                 for (tp, change) in in_flight.changes {
-                    // A change that is missing from the response stays queued and is resent.
+                    // An ISR change that is missing from the AlterPartition response stays queued and is resent.
                     let Some((_, result)) = partitions.iter().find(|(answered, _)| *answered == tp) else {
                         continue;
                     };
@@ -191,7 +194,7 @@ impl AlterPartitionQueue {
         }
     }
 
-    /// Ends the backoff, so that the queued changes can be sent again.
+    /// Ends the retry backoff, so that the queued ISR changes can be sent again.
     pub fn on_retry(&mut self) {
         self.backing_off = false;
     }

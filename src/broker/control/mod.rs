@@ -141,7 +141,7 @@ impl ControlPlane {
         }
     }
 
-    /// Handles the data plane's pending requests. Called after every step.
+    /// Handles the data plane's pending requests to the control plane. Called after the broker has handled any input.
     #[inline]
     pub fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
@@ -150,7 +150,8 @@ impl ControlPlane {
         }
     }
 
-    /// Shifts the control plane's periodic tasks to different points within their periods.
+    /// Sets how far each periodic task of the control plane is into its period, as if the broker had been running for a
+    /// long time.
     pub fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.shift_phases(now, data, phase),

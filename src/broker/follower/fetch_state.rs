@@ -31,7 +31,7 @@ pub struct FetchState {
     pub offset: Offset,
     /// The leader epoch at which the partition was added to the fetcher.
     pub epoch: LeaderEpoch,
-    /// The leader epoch of the last record in the log, which the leader uses to detect divergence.
+    /// The leader epoch of the last record in the follower's log, which the leader uses to detect divergence.
     pub last_fetched_epoch: Option<LeaderEpoch>,
     /// Whether the partition is being truncated or fetched.
     pub phase: Phase,
@@ -40,7 +40,7 @@ pub struct FetchState {
 }
 
 impl FetchState {
-    /// Returns whether the partition is in `phase` and not delayed.
+    /// Returns whether the partition is in this state (truncating or fetching) and is not delayed by a backoff.
     pub fn is_ready(&self, phase: Phase, now: Time) -> bool {
         self.phase == phase && self.delayed_until <= now
     }

@@ -45,7 +45,8 @@ impl ReplicaFetcher {
             self.list_wanted(&calls.era, replicas, env.now);
             self.session.fill(&mut request, &self.wanted);
         }
-        // A delayed partition must be requested when its delay ends, although no change counter moves then.
+        // A fetch that omits a delayed partition cannot be repeated unchanged: the partition must be requested when its
+        // backoff ends, even if nothing else has changed.
         let covers_all = is_unchanged || self.wanted.len() == self.partitions.len();
         let state = replicas.version(env).filter(|_| covers_all);
         self.last_fetch_versions = state.map(|state| (state, self.partitions.changes()));
@@ -225,7 +226,8 @@ impl ReplicaFetcher {
     }
 }
 
-/// Returns the current leader epoch in a fetch. A follower always sets it; it is dropped later for older versions.
+/// Returns the current leader epoch of a partition in a Fetch request. A follower always sets the epoch; it is removed
+/// later if the Fetch version has no such field.
 fn current_epoch(asked: &FetchPartition) -> LeaderEpoch {
     asked.current_leader_epoch.expect("a follower's fetch has a current leader epoch")
 }

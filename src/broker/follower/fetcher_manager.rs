@@ -42,27 +42,27 @@ pub struct ToFetch {
 /// What a broker component needs to send requests: the broker's release and a generator of call ids.
 #[derive(Clone, Debug)]
 pub struct Calls {
-    /// The broker's era.
+    /// The broker's Kafka release and its release-dependent behaviour.
     pub era: Arc<Era>,
     part: u8,
     next: u64,
 }
 
 impl Calls {
-    /// Creates the call id generator for the broker component with the number `part`.
+    /// Creates the generator of request ids ([`CallId`]) for the broker component with the number `part`.
     pub fn new(era: &Arc<Era>, part: u8) -> Calls {
         Calls { era: Arc::clone(era), part, next: 0 }
     }
 
-    /// Returns a new, unique call id.
+    /// Returns a new, unique id for a request.
     pub fn new_call(&mut self) -> CallId {
         self.next += 1;
         CallId::new(self.part, self.next)
     }
 }
 
-/// `AbstractFetcherManager.getFetcherId`: `String.hashCode` times 31 plus the partition, in 32-bit arithmetic that
-/// wraps.
+/// Returns the id of the fetcher for a partition (`AbstractFetcherManager.getFetcherId`). The hash is the topic's
+/// `String.hashCode` times 31 plus the partition number, in 32-bit arithmetic that wraps.
 pub fn fetcher_id(partition: TopicPartition, fetchers: u8) -> u8 {
     let hash = partition
         .topic
@@ -76,7 +76,8 @@ pub fn fetcher_id(partition: TopicPartition, fetchers: u8) -> u8 {
 }
 
 impl FetcherManager {
-    /// Creates a manager without fetchers. Its call ids are `CallId::new(part, _)`.
+    /// Creates a fetcher manager without fetchers. `part` is the component number in the ids of its requests
+    /// (`CallId::new(part, _)`).
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> FetcherManager {
         FetcherManager { config: Arc::clone(config), calls: Calls::new(era, part), fetchers: Vec::new() }
     }

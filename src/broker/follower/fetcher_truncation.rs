@@ -146,12 +146,12 @@ impl ReplicaFetcher {
     ) {
         match replicas.truncate(state.partition, to, decided, env) {
             Ok(()) => self.resume_at_log_end(state, phase, replicas),
-            // The partition has failed. It is not fetched until the controller sends a new state.
+            // The truncation has failed. The partition is not fetched until the controller sends a new state.
             Err(_) => self.partitions.remove(state.partition),
         }
     }
 
-    /// Puts the partition into `phase`, starting from its current log end offset.
+    /// Sets the partition's fetch state to truncating or fetching (`phase`), starting from its current log end offset.
     pub(in crate::broker) fn resume_at_log_end(
         &mut self,
         state: FetchState,

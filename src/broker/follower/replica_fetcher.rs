@@ -60,8 +60,8 @@ pub struct ReplicaFetcher {
     pub(super) session: FetchSessionHandler,
     /// The partitions of the next fetch. This is a field only so that its allocation is reused.
     pub(super) wanted: Vec<FetchPartition>,
-    /// The change counters of the broker's replicas and of `partitions` at the last fetch, if that fetch covered all
-    /// partitions.
+    /// The modification counts of the broker's replicas and of this fetcher's `partitions` at the last fetch, if that
+    /// fetch covered all partitions. While both are unchanged, the same fetch can be repeated.
     pub(super) last_fetch_versions: Option<(u64, u64)>,
     /// Whether this loop iteration has done its truncation step, so that fetching or sleeping is next.
     truncation_step_done: bool,
@@ -162,7 +162,7 @@ impl ReplicaFetcher {
         self.node == to && self.id == id
     }
 
-    /// Returns whether this call is the fetcher's request in flight.
+    /// Returns whether `call` identifies the fetcher's request in flight.
     pub fn awaits(&self, call: CallId) -> bool {
         self.in_flight.as_ref().is_some_and(|in_flight| in_flight.call == call)
     }
@@ -172,8 +172,8 @@ impl ReplicaFetcher {
         self.partitions.is_empty() && !matches!(self.connection, Connection::Lost)
     }
 
-    /// Adds a partition, starting from the replica's current state. Any backoff ends at the next `run`, so that several
-    /// partitions can be added first.
+    /// Adds a partition to the fetcher, starting from the replica's current state. The fetcher's backoff ends only at
+    /// the next `run`, so that several partitions can be added first.
     pub fn add(
         &mut self,
         partition: TopicPartition,
@@ -208,7 +208,8 @@ impl ReplicaFetcher {
     /// Removes a partition from the fetcher.
     pub fn remove(&mut self, partition: TopicPartition) {
         self.partitions.remove(partition);
-        // Keep the first entry if its ListOffsets request is in flight: the response handler expects it.
+        // Keep the first out-of-range partition if its ListOffsets request is in flight: the response handler expects
+        // it.
         let first_asked = usize::from(self.is_listing_offsets());
         let mut index = 0;
         self.out_of_range.retain(|(refused, _)| {

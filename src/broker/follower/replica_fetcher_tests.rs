@@ -116,7 +116,7 @@ impl Fixture {
         }
     }
 
-    /// Returns the fetchers' effects since the last call, as text.
+    /// Returns the fetchers' requests and other actions since the last call, as text.
     fn actions(&mut self) -> String {
         std::mem::take(&mut self.actions).join("; ")
     }
@@ -158,7 +158,7 @@ impl Fixture {
         self.answer(Ok(ListOffsetsResponse { partitions: vec![(tp, Ok(listed))] }.into()))
     }
 
-    /// Advances the time to the next deadline. Returns the elapsed milliseconds and the resulting effects.
+    /// Advances the time to the next deadline. Returns the elapsed milliseconds and the fetchers' resulting actions.
     fn wake(&mut self) -> String {
         let before = self.env.now;
         self.env.now = self.fetchers.deadline().expect("something to wait for");
@@ -252,7 +252,7 @@ fn a_follower_without_epochs_still_requests_the_epoch_end_up_to_2_0() {
 
 #[test]
 fn kip_279_needs_two_requests_and_kip_101_diverges() {
-    // The leader's log is 0 1 3; epoch 2 never reached it.
+    // The leader's records have the leader epochs 0, 1 and 3: it never received a record of epoch 2.
     let mut old = Fixture::new("1.1");
     old.follows("t-0", &[0, 2, 2], 1, 3);
     old.actions();

@@ -90,7 +90,7 @@ impl ReplicaManager {
     }
 
     /// Raises the log start offset of a partition that this broker leads. Returns the requested offset, with -1
-    /// resolved.
+    /// replaced by the high watermark.
     fn delete_on_leader(
         &mut self,
         tp: TopicPartition,

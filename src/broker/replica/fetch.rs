@@ -124,7 +124,8 @@ impl ReplicaManager {
             Some((_, error)) => Some(self.refuse_all(&fetch, error, env)),
             None => is_complete(&fetch, checked.iter().copied()).then(|| self.read(&fetch, &checked, env)),
         };
-        // A fetch with a rack is never idle: its preferred replica can change even if no local replica does.
+        // A fetch with a rack must always be checked again: its preferred read replica can change even if no local
+        // replica does.
         if refused.is_none() && fetch.request.rack.is_none() {
             self.fetch_sessions.update_idle(fetch.context, &checked);
         }
@@ -176,7 +177,7 @@ impl ReplicaManager {
         self.fetches.park(fetch, deadline);
     }
 
-    /// Returns whether all partitions of an incremental fetch are idle, so that there is nothing new to return.
+    /// Returns whether no partition of an incremental fetch has anything new to return.
     fn is_idle(&self, fetch: &DelayedFetch, env: &Env<'_>) -> bool {
         let session = self.fetch_sessions.at_request(fetch.context);
         env.marks.is_empty() && session.is_some_and(FetchSession::is_idle)
@@ -204,7 +205,8 @@ impl ReplicaManager {
         self.respond(fetch, response, env);
     }
 
-    /// Checks each partition of a fetch that is not idle. The caller returns the vector to `read_buffers` for reuse.
+    /// Checks each partition of a fetch that may have something new. The caller returns the vector to `read_buffers`
+    /// for reuse.
     fn check_partitions(&mut self, fetch: &DelayedFetch, env: &Env<'_>) -> Vec<CheckedPartition> {
         let mut checked = self.read_buffers.pop().unwrap_or_default();
         let session = self.fetch_sessions.at_request(fetch.context);
@@ -214,7 +216,7 @@ impl ReplicaManager {
         checked
     }
 
-    /// Returns the indexes of the partitions in a fetch that are not idle.
+    /// Returns the indexes of the partitions in a fetch that may have something new to return.
     fn active_indexes(
         &self,
         fetch: &DelayedFetch,
@@ -227,7 +229,8 @@ impl ReplicaManager {
 
     fn respond(&mut self, fetch: &DelayedFetch, mut response: FetchResponse, env: &mut Env<'_>) {
         if fetch.context == FetchContext::Full {
-            // Creating a session may evict a different one, whose deferred fetch times must be applied first.
+            // Creating a fetch session may evict another, so the follower fetch times that sessions still hold must be
+            // copied to the partitions first.
             self.apply_deferred_fetch_times();
         }
         let requested = (fetch.request.replica, &**fetch.requested.partitions);

@@ -22,7 +22,8 @@ use crate::rules::earliest_epoch;
 use crate::rules::preferred_replica::Candidate;
 use crate::rules::unassigned_replica::Stranger;
 
-/// The result of checking one partition of a fetch. Partitions that are idle in the fetch session are not checked.
+/// The result of checking one partition of a fetch. Partitions that the fetch session knows to be unchanged are not
+/// checked.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::broker) struct CheckedPartition {
     /// The index of the partition in the request.
@@ -45,8 +46,8 @@ pub(in crate::broker) struct ReadState {
     committed_only: bool,
     /// The number of readable bytes, limited to the partition's `max_bytes`.
     pub(super) bytes: u64,
-    /// Whether the response must not wait: for a new high watermark, a preferred replica, or a read from an older
-    /// segment.
+    /// Whether the fetch must complete immediately, because it returns a new high watermark or a preferred read
+    /// replica, or reads from an older segment.
     pub(super) is_urgent: bool,
     /// Whether the fetcher is a replica outside the assignment. It gets no records, or the whole request fails.
     pub(super) is_unassigned: bool,

@@ -49,7 +49,8 @@ pub(in crate::broker) struct FetchSessions {
     sessions: BTreeMap<i32, FetchSession>,
     /// The ids of the sessions that contain each partition.
     readers: PartitionMap<Vec<i32>>,
-    /// The followers that have deferred fetch times, each with its session id.
+    /// The followers whose last fetch time has not been copied to all their partitions yet, each with its fetch session
+    /// id.
     deferred: Vec<(BrokerId, i32)>,
     /// The maximum number of sessions.
     slots: usize,
@@ -66,7 +67,7 @@ pub(super) struct FetchSession {
     /// The session epoch that the next request must have.
     epoch: i32,
     partitions: Vec<CachedPartition>,
-    /// Whether all partitions of the session are idle.
+    /// Whether no partition of the fetch session has anything new to return.
     idle: bool,
     /// The cached partition list for the next request, valid unless that request changes the session.
     requested: Option<Arc<Vec<FetchPartition>>>,
@@ -86,7 +87,7 @@ struct CachedPartition {
     moves_to_end: bool,
     /// Whether the partition has nothing new to return.
     idle: bool,
-    /// The session's request count when the follower's fetch time was last applied to this partition.
+    /// The fetch session's request count when the follower's last fetch time was last copied to this partition.
     applied_requests: u32,
 }
 
@@ -94,7 +95,8 @@ struct CachedPartition {
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct RequestedPartitions {
     pub partitions: Arc<Vec<FetchPartition>>,
-    /// The session's shared watch list, which later requests reuse. `None` for a full fetch.
+    /// The fetch session's list of partitions to watch in the purgatory, which later requests reuse. `None` for a full
+    /// fetch.
     pub standing: Option<Arc<[TopicPartition]>>,
 }
 
@@ -264,7 +266,8 @@ impl FetchSessions {
             .for_each(|known| remove_reader(&mut self.readers, known.requested.partition, id));
     }
 
-    /// Updates which partitions of the request's session are idle, from the results of checking them.
+    /// Records which partitions of the request's fetch session have nothing new to return, from the results of checking
+    /// them.
     pub fn update_idle(&mut self, context: FetchContext, checked: &[CheckedPartition]) {
         let Some(session) = self.at_request_mut(context) else { return };
         for checked in checked {
@@ -273,7 +276,7 @@ impl FetchSessions {
         session.idle = session.partitions.iter().all(|known| known.idle);
     }
 
-    /// Marks these partitions as not idle in all sessions, because their replicas have changed.
+    /// Makes all fetch sessions check these partitions again, because their replicas have changed.
     pub fn have_changed(&mut self, replicas: &[TopicPartition]) {
         for replica in replicas {
             for id in self.readers.get(*replica).into_iter().flatten() {
@@ -300,8 +303,8 @@ impl FetchSessions {
         session.filter(|session| session.epoch == metadata.next().epoch)
     }
 
-    /// Returns whether this follower's fetch time can be deferred without overwriting an earlier one that must be
-    /// applied first.
+    /// Returns whether copying this follower's last fetch time to its partitions can be postponed without overwriting
+    /// an earlier time that must be copied first.
     pub fn may_defer(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
         let session = self.at_request(context).filter(|session| session.last_fetch_time <= now);
         let is_same = |id: &i32| {
@@ -311,8 +314,8 @@ impl FetchSessions {
         self.deferred.iter().all(|(broker, id)| *broker != follower || is_same(id))
     }
 
-    /// Records a follower's fetch time for its session. It is deferred for all partitions except those in `checked`,
-    /// which are already up to date.
+    /// Records a follower's last fetch time in its fetch session, to be copied to the partitions later. The partitions
+    /// in `checked` are already up to date.
     pub fn defer_fetch_time(
         &mut self,
         follower: BrokerId,
@@ -334,20 +337,21 @@ impl FetchSessions {
         }
     }
 
-    /// Returns the deferred fetch time for the partition at this index, if there is one.
+    /// Returns the follower's last fetch time, if it has not been copied to the partition at this index yet.
     #[inline]
     pub fn deferred_time_at(&self, context: FetchContext, index: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
         (session.partitions[index].applied_requests != session.requests).then_some(session.last_fetch_time)
     }
 
-    /// Returns whether any follower has a deferred fetch time.
+    /// Returns whether any follower's last fetch time has not been copied to its partitions yet.
     #[inline]
     pub fn has_deferred(&self) -> bool {
         !self.deferred.is_empty()
     }
 
-    /// Removes and returns all deferred fetch times. The caller must apply them to the partitions.
+    /// Removes and returns the follower fetch times that have not been copied to their partitions yet. The caller must
+    /// copy them.
     pub fn take_deferred(&mut self) -> Vec<(TopicPartition, BrokerId, Timestamp)> {
         let mut all = Vec::new();
         for (follower, id) in std::mem::take(&mut self.deferred) {
@@ -362,7 +366,7 @@ impl FetchSessions {
         all
     }
 
-    /// Returns a follower's deferred fetch time for a partition, if there is one.
+    /// Returns a follower's last fetch time, if it has not been copied to this partition yet.
     pub fn deferred_time_of(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         let of_follower = self.deferred.iter().filter(|(broker, _)| *broker == follower);
         of_follower.filter_map(|(_, id)| self.sessions.get(id)).find_map(|session| {
@@ -402,7 +406,7 @@ impl FetchSessions {
 }
 
 impl FetchSession {
-    /// Returns whether all partitions of the session are idle.
+    /// Returns whether no partition of the fetch session has anything new to return.
     pub fn is_idle(&self) -> bool {
         self.idle
     }
@@ -472,8 +476,9 @@ impl CachedPartition {
     }
 }
 
-/// Records that a session contains a partition. The map allocates a slot for every number up to the highest, so
-/// impossible partition numbers are skipped. Such a partition always gets an error, and is therefore never idle.
+/// Records that a fetch session contains a partition. The map allocates an entry for every partition number up to the
+/// highest, so impossibly high numbers are skipped. Such a partition always gets an error, so every fetch checks it
+/// anyway.
 fn add_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if (0..MAX_PARTITIONS).contains(&partition.partition) {
         readers.get_or_insert_with(partition, Vec::new).push(session);
@@ -543,8 +548,8 @@ mod tests {
 
     #[test]
     fn eviction_depends_on_privilege_and_age() {
-        // The existing session (replica, partitions), its age in seconds, the new session, and whether the new one is
-        // created.
+        // Each test case has: the existing fetch session (replica id, partition count), its age in seconds, the new
+        // session, and whether the new session is created.
         for (there, seconds, comes, finds_room) in [
             ((-1, 3), 0, (-1, 9), false),
             ((-1, 3), 0, (2, 1), true),

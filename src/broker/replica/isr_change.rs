@@ -35,7 +35,7 @@ use std::sync::Arc;
 pub(in crate::broker) struct IsrWrites {
     /// The writes that the control plane has not taken yet.
     wanted: Vec<IsrWrite>,
-    /// The partitions that the current lag check has not visited yet, in reverse order.
+    /// The partitions that the current check for lagging followers has not visited yet, in reverse order.
     round: Vec<TopicPartition>,
     /// The partition whose ISR write the lag check is waiting for.
     waits_at: Option<TopicPartition>,
@@ -248,7 +248,7 @@ impl ReplicaManager {
             // In Kafka, the exception aborts the current lag check.
             self.isr_writes.round.clear();
         }
-        // The change is still pending unless a LeaderAndIsr has replaced the leader's state.
+        // The ISR change is still pending unless a LeaderAndIsr has replaced the leader's state.
         let waits = self.pending_in(tp, write.leader_epoch).is_some_and(|to| *to == write.isr);
         if waits {
             match written {
@@ -283,7 +283,7 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// Emits the note that the ISR has expanded or shrunk. `from` is the previous ISR.
+    /// Reports to the simulator that the ISR has expanded or shrunk. `from` is the previous ISR.
     pub(in crate::broker) fn note_isr(&self, tp: TopicPartition, from: Vec<BrokerId>, env: &mut Env<'_>) {
         let admission = self.era.rules.isr_admission;
         let Some(leader) = self.partition(tp).and_then(Partition::leader) else { return };

@@ -46,7 +46,7 @@ pub struct Partition {
     /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
     /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
-    /// The rule that caused the last truncation of the log in this broker incarnation.
+    /// The release-dependent rule that decided the last truncation of this log since the broker started.
     pub last_cut: Option<Decided>,
     /// Whether the replica is leader, follower or idle.
     pub role: PartitionRole,
@@ -152,7 +152,8 @@ impl Partition {
         }
     }
 
-    /// Returns the effective `min.insync.replicas` of the topic, ignoring planted mistakes.
+    /// Returns the effective `min.insync.replicas` of the topic, ignoring any bug that is deliberately injected to test
+    /// the simulator's checks.
     fn promised_minimum(&self, rules: &Rules) -> usize {
         rules.high_watermark.effective_minimum(self.log.config().min_insync_replicas, self.replicas.len())
     }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The effect of updating a follower's position.
 pub(super) enum PositionUpdate {
-    /// No effect on the fetch itself.
+    /// Updating the follower's position has no effect on the fetch itself.
     Nothing,
     /// The high watermark of at least one partition advanced.
     Advanced,
@@ -83,8 +83,8 @@ impl ReplicaManager {
         update
     }
 
-    /// Records the time of a follower's fetch in its session. For idle partitions, updating the leader's state is
-    /// deferred until that state is read.
+    /// Records the time of a follower's fetch in its fetch session. For partitions with nothing new, the time is copied
+    /// to the leader's follower state only when that state is read.
     pub(super) fn record_fetch_time(
         &mut self,
         fetch: &DelayedFetch,
@@ -98,8 +98,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Applies the follower fetch times that the fetch sessions have deferred. Must be called before those times are
-    /// read, and before a replica changes its role.
+    /// Copies the followers' last fetch times from the fetch sessions to the partitions. Must be called before those
+    /// times are read, and before a replica changes its role.
     pub(in crate::broker) fn apply_deferred_fetch_times(&mut self) {
         if !self.fetch_sessions.has_deferred() {
             return;

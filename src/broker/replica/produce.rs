@@ -260,7 +260,7 @@ impl ReplicaManager {
         let afterwards =
             accepted == Err(KafkaError::NotEnoughReplicas) && rules.planted.refuses_after_the_append();
         if afterwards {
-            // Planted mistake: the records are appended although the response is an error.
+            // Deliberately injected bug: the records are appended although the response is an error.
             let _ = self.append_to_log(tp, records.clone(), env);
             env.mark(tp);
         }
@@ -325,7 +325,8 @@ impl ReplicaManager {
         let log = &mut Arc::make_mut(partition).log;
         let base_offset = log.end_offset();
         if self.era.rules.planted.appends_twice() {
-            // Planted mistake: the records are appended twice, and the response is based on the second append.
+            // Deliberately injected bug: the records are appended twice, and the response is based on the second
+            // append.
             let _ = log.append_set_as_leader(records.clone(), epoch, env.now, env.wall, &mut *env.disk);
         }
         match log.append_set_as_leader(records, epoch, env.now, env.wall, &mut *env.disk) {

@@ -34,7 +34,8 @@ pub struct Purgatory<T> {
     parked: Vec<Option<(T, WatcherId)>>,
     free: Vec<OperationId>,
     watchers: PartitionMap<Vec<WatcherId>>,
-    /// The watchers, by id. A watcher with a shared list is kept between requests.
+    /// The purgatory's watch entries, by id. An entry that watches a fetch session's partitions is kept between
+    /// requests.
     watcher_slots: Vec<Watcher>,
     free_watchers: Vec<WatcherId>,
     vacant: Vec<WatcherId>,
@@ -56,7 +57,8 @@ struct Watcher {
     standing: Option<Arc<[TopicPartition]>>,
 }
 
-/// The maximum number of vacant watchers to keep. A fetcher either sends its next request soon or has gone.
+/// The maximum number of watch entries that are kept without a request. A fetcher either sends its next request soon or
+/// has stopped.
 const MAX_VACANT: usize = 32;
 
 impl<T> Default for Purgatory<T> {
@@ -92,7 +94,7 @@ impl<T: Delayed> Purgatory<T> {
         id
     }
 
-    /// Returns the watcher that was kept for this request's shared list, or a new watcher.
+    /// Returns the watch entry that was kept for this request's list of partitions, or a new entry.
     fn watcher_for(&mut self, operation: &T) -> WatcherId {
         let standing = operation.standing();
         let is_kept = |watcher_id: &WatcherId| {
@@ -164,7 +166,8 @@ impl<T: Delayed> Purgatory<T> {
         operation
     }
 
-    /// Detaches a request from its watcher. A watcher with a shared list is kept for the next request.
+    /// Detaches a request from its watch entry. An entry that watches a fetch session's partitions is kept for the next
+    /// request.
     fn detach(&mut self, watcher_id: WatcherId, operation: &T) {
         let watcher = &mut self.watcher_slots[watcher_id as usize];
         watcher.parked = None;

@@ -15,7 +15,7 @@ const STORES_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::ne
 
 /// Returns whether a broker of this release writes its epoch to the clean shutdown file.
 pub(super) fn stores_epoch(release: Release) -> bool {
-    *release.look_up(STORES_EPOCH).expect("the table starts with the first release")
+    *release.look_up(STORES_EPOCH).expect("the table of releases starts with the first release")
 }
 
 fn path() -> String {

@@ -101,7 +101,8 @@ impl<T> ControllerChannel<T> {
         }
     }
 
-    /// Handles a response. If it completes this channel's request in flight, returns that request's purpose.
+    /// Handles a response from the controller. If it completes this channel's request in flight, returns the `purpose`
+    /// with which that request was queued.
     pub fn on_response(&mut self, call: CallId, response: &Response, now: Time) -> Option<T> {
         self.in_flight.take_if(|in_flight| *in_flight == call)?;
         if response.controller_error() == Some(KafkaError::NotController) {
@@ -111,7 +112,7 @@ impl<T> ControllerChannel<T> {
         self.queue.pop_front().map(|pending| pending.purpose)
     }
 
-    /// Schedules a retry if the call that was lost in a disconnect is this channel's request in flight.
+    /// Schedules a retry if the request that was lost in a disconnect is this channel's request in flight.
     pub fn on_lost(&mut self, call: CallId, now: Time) {
         if self.in_flight.take_if(|in_flight| *in_flight == call).is_some() {
             self.not_before = now + RETRY_BACKOFF;
@@ -123,7 +124,7 @@ impl<T> ControllerChannel<T> {
         Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
     }
 
-    /// Removes the first pending request if it has expired, and returns its purpose.
+    /// Removes the first pending request if it has expired, and returns the `purpose` with which it was queued.
     pub fn pop_expired(&mut self, now: Time) -> Option<(T, Expired)> {
         if self.expires_at()? > now {
             return None;

@@ -44,7 +44,7 @@ pub(super) enum Phase {
 /// The registration and heartbeat state of one broker incarnation.
 #[derive(Clone, Debug)]
 pub(super) struct Lifecycle {
-    /// The current phase. Only `transition` changes it.
+    /// The broker's current lifecycle phase (`BrokerState`). Only `transition` changes it.
     pub phase: Phase,
     /// The incarnation id, generated at start-up.
     pub incarnation: IncarnationId,
@@ -65,7 +65,7 @@ pub(super) struct Lifecycle {
 /// What the broker must do after a heartbeat response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum HeartbeatAction {
-    /// No action is needed.
+    /// The broker needs to take no action after this heartbeat response.
     Continue,
     /// The broker has read its own registration record and may publish the metadata image.
     CaughtUp,
@@ -90,7 +90,7 @@ impl Lifecycle {
         }
     }
 
-    /// Moves the broker to the next phase, or from any earlier phase to `ShuttingDown`.
+    /// Moves the broker to its next lifecycle phase, or from any earlier phase to `ShuttingDown`.
     pub fn transition(&mut self, to: Phase) {
         let from = self.phase;
         let is_allowed = match to {
@@ -117,7 +117,8 @@ impl Lifecycle {
         (self.next_heartbeat_at, self.must_register_by) = (now, Time::NEVER);
     }
 
-    /// Handles a successful heartbeat response: schedules the next heartbeat, and advances the phase if possible.
+    /// Handles a successful heartbeat response: schedules the next heartbeat, and advances the broker's lifecycle phase
+    /// if possible.
     pub fn on_heartbeat(&mut self, state: BrokerState, now: Time, interval: Micros) -> HeartbeatAction {
         self.failures = 0;
         self.next_heartbeat_at = now

@@ -187,7 +187,7 @@ impl KRaftControl {
             let incarnation = IncarnationId(draw() << 64 | draw());
             self.lifecycle.start(incarnation, env.now, data.config.initial_broker_registration_timeout);
             self.raft.start(env);
-            // A disk failure is ignored here: other disk operations detect it.
+            // A disk failure while the log directory is formatted is ignored here: other disk operations detect it.
             let formatted =
                 meta_properties::format(LOG_DIRECTORY, data.config.id, &self.era, env.now, &mut *env.disk);
             self.directory = formatted.unwrap_or_default();
@@ -388,7 +388,8 @@ impl KRaftControl {
         if let Some(epoch) = self.lifecycle.epoch
             && clean_stop::stores_epoch(self.era.release)
         {
-            // If this write fails, the next incarnation is treated as following an unclean shutdown.
+            // If the clean shutdown file cannot be written, the broker's next start counts as following an unclean
+            // shutdown.
             let _ = clean_stop::write(epoch, &mut *env.disk);
         }
         match &self.controller {
@@ -397,8 +398,8 @@ impl KRaftControl {
         }
     }
 
-    /// Runs after every step: replays committed metadata, handles the data plane's requests, and sends pending requests
-    /// to the controller.
+    /// Runs after the broker has handled any input: replays committed metadata, handles the data plane's requests, and
+    /// sends pending requests to the controller.
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
             self.heartbeats.on_lost(call, env.now);

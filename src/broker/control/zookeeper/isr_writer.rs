@@ -39,7 +39,7 @@ pub(in crate::broker) struct IsrWriter {
     last_change: Time,
     last_notification: Time,
     notifying: Option<(Ticket, Arc<[TopicPartition]>)>,
-    /// The time from which the periodic notification checks are scheduled.
+    /// The start time from which the periodic checks for ISR change notifications are scheduled.
     pub started: Time,
     next_check: Option<Time>,
 }

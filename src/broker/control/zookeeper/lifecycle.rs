@@ -74,7 +74,8 @@ impl Lifecycle {
         self.phase == Phase::Running
     }
 
-    /// Moves the broker to its next start-up phase. Session expiry returns it to `Connecting`, unless it is running.
+    /// Moves the broker to its next start-up phase. ZooKeeper session expiry returns the broker to `Connecting`, unless
+    /// it is running.
     fn transition(&mut self, to: Phase) {
         let from = self.phase;
         let is_allowed = match to {
@@ -214,7 +215,8 @@ impl ZooKeeperControl {
 
     fn on_prepared(&mut self, outcome: &Outcome, data: &mut DataPlane, env: &mut Env<'_>) {
         let Some(Ok(OpResult::Children(names))) = outcome.last() else {
-            // The session expired. The next session repeats the preparation.
+            // The ZooKeeper session expired. The broker creates the persistent paths and reads the topic configs again
+            // in its next session.
             return;
         };
         self.lifecycle.transition(Phase::Registering);

@@ -60,7 +60,8 @@ pub(in crate::broker) struct ZooKeeperControl {
     shutdown: Option<Shutdown>,
     creating_offsets: Option<Box<TopicCreation>>,
     claiming: Option<PendingClaim>,
-    /// On the controller: the brokers whose AllocateProducerIds requests are queued behind the claim in progress.
+    /// On the controller: the brokers whose AllocateProducerIds requests wait while another block of producer ids is
+    /// being claimed in ZooKeeper.
     claimants: VecDeque<(BrokerId, ReplyTo)>,
 }
 
@@ -226,7 +227,7 @@ impl ZooKeeperControl {
         self.shutdown.as_ref().is_some_and(Shutdown::hangs)
     }
 
-    /// Handles the data plane's pending requests. Called after every step.
+    /// Handles the data plane's pending requests to the control plane. Called after the broker has handled any input.
     #[inline]
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(wish) = data.next_control_request() {
@@ -244,7 +245,8 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Shifts the control plane's periodic tasks to different points within their periods.
+    /// Sets how far each periodic task of the control plane is into its period, as if the broker had been running for a
+    /// long time.
     pub(in crate::broker) fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
         self.isr_writer.started = data.replicas.started;

@@ -22,13 +22,14 @@ use std::ops::Range;
 #[derive(Clone, Debug)]
 pub(super) struct PendingClaim {
     pub ticket: Ticket,
-    /// The block that the operation claims. `None` for a read.
+    /// The block of producer ids that the ZooKeeper write claims. `None` for a read.
     claims: Option<Range<i64>>,
-    /// The broker that sent AllocateProducerIds, possibly this one. `None` if this broker claims directly for itself.
+    /// The broker that sent AllocateProducerIds, possibly this one. `None` if this broker claims producer ids in
+    /// ZooKeeper for itself.
     by: Option<(BrokerId, ReplyTo)>,
 }
 
-/// Returns the znode data that marks this block of ids as taken.
+/// Returns the znode data that marks this block of producer ids as taken.
 fn claim(broker: BrokerId, block: &Range<i64>) -> ZnodeData {
     ZnodeData::ProducerIdBlock { broker, start: block.start, end: block.end - 1 }
 }
@@ -71,7 +72,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Starts claiming a block by reading the producer id znode.
+    /// Starts claiming a block of producer ids by reading the producer id znode.
     fn claim_producer_ids(&mut self, by: Option<(BrokerId, ReplyTo)>, env: &mut Env<'_>) {
         let get = Op::GetData { path: PRODUCER_IDS.into(), watch: false };
         self.submit_claim_op(get, None, by, env);
@@ -88,7 +89,7 @@ impl ZooKeeperControl {
         self.claiming = Some(PendingClaim { ticket, claims, by });
     }
 
-    /// Delivers a claimed block to its requester, or handles a failed claim (`None`).
+    /// Delivers a claimed block of producer ids to the broker that requested it, or handles a failed claim (`None`).
     fn complete_claim(
         &mut self,
         block: Option<Range<i64>>,
@@ -101,7 +102,7 @@ impl ZooKeeperControl {
             (Some((_, reply_to)), Some(block)) => {
                 env.reply(reply_to, AllocateProducerIdsResponse { block: Ok(block) }.into());
             }
-            // Retry the claim, unless this broker has stopped being the controller.
+            // Try again to claim a block of producer ids, unless this broker has stopped being the controller.
             (Some((broker, reply_to)), None) => match self.controller.active_epoch().is_some() {
                 true => self.claimants.push_front((broker, reply_to)),
                 false => {
@@ -137,7 +138,8 @@ impl ZooKeeperControl {
                 let create = Op::Create { path: path(), data: block, ephemeral: false, sequential: false };
                 self.submit_claim_op(create, Some(first), by, env);
             }
-            // Another broker wrote first, or the session expired: the claim must start again.
+            // Another broker wrote the znode first, or the session expired: claiming a block of producer ids must start
+            // again.
             _ => self.complete_claim(None, by, data, env),
         }
     }

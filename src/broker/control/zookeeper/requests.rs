@@ -83,7 +83,8 @@ impl Control {
         }
     }
 
-    /// Handles session expiry. Depending on `rule`, the first queued request stops waiting for topic configs.
+    /// Handles ZooKeeper session expiry. In some releases (`rule`), the first queued control request stops waiting for
+    /// topic configs.
     pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
         if let Some(QueuedRequest { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
             && !missing.is_empty()

@@ -41,7 +41,7 @@ pub struct Shutdown {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Step {
-    /// The shutdown has just been requested. It leaves this step immediately.
+    /// The shutdown has just been requested. The broker moves on to the next shutdown step immediately.
     Started,
     FindingController(Ticket),
     FindingAddress(Ticket),

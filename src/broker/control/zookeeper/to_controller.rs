@@ -92,7 +92,8 @@ enum RequestState {
 }
 
 impl ToController {
-    /// Creates a channel with no pending requests. Its call ids are `CallId::new(part, _)`.
+    /// Creates a channel to the controller with no pending requests. `part` is the component number in the ids of its
+    /// requests (`CallId::new(part, _)`).
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> ToController {
         ToController {
             config: Arc::clone(config),
@@ -438,7 +439,7 @@ mod tests {
             });
         }
 
-        /// Returns a summary of the effects so far, and the id of the last request sent.
+        /// Returns a summary of the channel's network actions so far, and the id of the last request sent.
         fn effects(&mut self) -> (String, Option<CallId>) {
             let (mut text, mut last) = (Vec::new(), None);
             for effect in std::mem::take(&mut self.env.effects) {

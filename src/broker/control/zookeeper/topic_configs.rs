@@ -33,9 +33,9 @@ pub struct TopicConfigs {
 
 #[derive(Clone, Debug)]
 enum PendingRead {
-    /// A listing of the children of `/config/changes`.
+    /// A ZooKeeper operation that lists the children of `/config/changes`.
     Changes,
-    /// A read of the notifications with these sequence numbers.
+    /// A ZooKeeper read of the config change notifications with these sequence numbers.
     Notifications(Vec<i64>),
     /// A read of these topics' configs. `announced` is true if a change notification caused the read.
     Topics { topics: Vec<Topic>, announced: bool },
@@ -122,7 +122,7 @@ impl TopicConfigs {
         }
     }
 
-    /// Returns whether this ticket belongs to a pending read of this cache.
+    /// Returns whether `ticket` identifies one of this cache's pending ZooKeeper reads.
     pub fn awaits(&self, ticket: Ticket) -> bool {
         self.pending_reads.contains_key(&ticket)
     }

@@ -13,7 +13,7 @@ use crate::zookeeper::znode::ZnodeData;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A node that holds a session and reads settings.
+/// A test node that holds a ZooKeeper session and reads topic configs.
 struct Reader {
     session: Session,
     configs: TopicConfigs,
