@@ -122,7 +122,8 @@ impl DataPlane {
     /// The transaction coordinator, and the source of producer ids that it uses.
     fn coordinator_and_ids(&mut self) -> (&mut TransactionCoordinator, &mut ProducerIds) {
         self.with_transactions();
-        let transactions = self.transactions.as_mut().expect("`with_transactions` has created it");
+        let transactions =
+            self.transactions.as_mut().expect("`with_transactions` has created the transaction state");
         (&mut transactions.coordinator, &mut self.producer_ids)
     }
 
@@ -291,8 +292,8 @@ impl DataPlane {
         }
     }
 
-    /// Runs after every step: appends the coordinator's records and reports results until none remain, then sends
-    /// markers and verifications.
+    /// Runs after the broker has handled any input: appends the transaction coordinator's records and reports results
+    /// until none remain, then sends markers and verification requests.
     pub(super) fn serve_transactions(&mut self, env: &mut Env<'_>) {
         while let Some(transactions) = &mut self.transactions {
             if let Some(call) = transactions.network.next_lost() {
@@ -370,8 +371,9 @@ impl DataPlane {
     }
 }
 
-/// Returns the request version to use: `agreed`, or `needs` if this release does not have that version. A rule that is
-/// applied to an older release, to see what it would have prevented, thus gets the version that it needs.
+/// Returns the request version to use: the negotiated version `agreed`, or `needs` if this release does not have that
+/// version. A scenario can enable a newer behaviour in an older release, and that behaviour may need a newer request
+/// version.
 pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 {
     if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Default, Debug)]
 pub(super) struct MarkerAppends {
     tickets: u64,
-    /// The marker that each append ticket belongs to.
+    /// The transaction markers that are being appended, by the id of their append.
     markers: BTreeMap<u64, Marker>,
     requests: BTreeMap<u64, PendingRequest>,
 }

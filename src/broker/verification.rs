@@ -320,8 +320,8 @@ impl DataPlane {
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
             if known.is_some() {
-                // The log has a batch from this producer. Drop any sequence left by a batch that was verified and then
-                // refused.
+                // The log has a batch from this producer, so forget the lowest sequence number that it has tried. A
+                // batch that was verified and then refused may have left one.
                 verifications.lowest.remove(&(partition, producer.0));
             }
             let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));

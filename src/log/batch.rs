@@ -46,8 +46,8 @@ pub enum MessageFormat {
 }
 
 impl MessageFormat {
-    /// Returns the format that `era` writes: v2 from 0.11 on. Leader epochs need v2, so an older release also writes it
-    /// if its `truncation` rule is overridden with a value that uses leader epochs.
+    /// Returns the message format that a release writes: v2 from 0.11 on. Leader epochs need v2, so an older release
+    /// also writes v2 if its `truncation` rule is overridden with a value that uses leader epochs.
     pub fn of(era: &Era) -> MessageFormat {
         if truncation::batches_carry_epochs(era) { MessageFormat::V2 } else { MessageFormat::V1 }
     }
@@ -58,7 +58,7 @@ impl MessageFormat {
 pub struct BatchHeader {
     /// Offset of the first record.
     pub base_offset: Offset,
-    /// Bytes after this field.
+    /// The length of the batch in bytes, counted from after this field.
     pub batch_length: i32,
     /// The epoch of the leader that appended the batch. -1 before the batch is appended.
     pub partition_leader_epoch: LeaderEpoch,
@@ -255,7 +255,7 @@ impl RecordBatch {
         RecordBatch { fits: KnownCrc(Some(header.crc)), ..RecordBatch::with_known_range(header, records) }
     }
 
-    /// Creates a batch from an extent of a file, and keeps the extent's cached CRC check.
+    /// Creates a batch from a range of a simulated file ([`Extent`]), and keeps the cached result of its CRC check.
     pub(super) fn of_extent(header: BatchHeader, extent: Extent) -> RecordBatch {
         RecordBatch { fits: extent.fits, ..RecordBatch::new(header, extent.body) }
     }
@@ -270,7 +270,7 @@ impl RecordBatch {
         self.stands_for.0.as_deref()
     }
 
-    /// Returns the batch as an extent that can be appended to a file.
+    /// Returns the batch's bytes as an [`Extent`], which can be appended to a simulated file.
     pub(super) fn to_extent(&self) -> Extent {
         Extent {
             header: self.header.encode(),
@@ -289,7 +289,7 @@ impl RecordBatch {
                 || self.header.crc == self.header.compute_crc(&self.records))
     }
 
-    /// Length in bytes.
+    /// Returns the size of the batch in bytes.
     pub fn size(&self) -> u64 {
         (self.header.length() + self.records.len()) as u64
     }
@@ -360,7 +360,7 @@ impl RecordSet {
         }
     }
 
-    /// Length in bytes.
+    /// Returns the size of the record set in bytes.
     pub fn size(&self) -> u64 {
         self.entries().iter().map(RecordBatch::size).sum()
     }

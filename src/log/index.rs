@@ -26,9 +26,9 @@ pub const TIME_ENTRY: u64 = 12;
 /// A timestamp and the offset that it belongs to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TimestampOffset {
-    /// The timestamp.
+    /// The timestamp of this time index entry.
     pub timestamp: Timestamp,
-    /// The offset.
+    /// The offset that the timestamp belongs to.
     pub offset: Offset,
 }
 
@@ -142,7 +142,8 @@ impl TimeIndex {
         Ok(if sound { Ok(index) } else { Err(CorruptIndex) })
     }
 
-    /// Returns whether the index is full. One slot is reserved for the entry that is written when the segment rolls.
+    /// Returns whether the time index is full. Room is reserved for the one entry that is written when the segment
+    /// rolls.
     pub fn is_full(&self, bytes: u64) -> bool {
         self.entries + 1 >= bytes / TIME_ENTRY
     }

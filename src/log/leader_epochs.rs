@@ -36,7 +36,7 @@ pub struct LeaderEpochs {
 }
 
 impl LeaderEpochs {
-    /// An empty cache.
+    /// Creates an empty leader epoch cache.
     pub fn new(rule: EpochEntries) -> LeaderEpochs {
         LeaderEpochs { entries: Arc::default(), rule }
     }
@@ -50,12 +50,12 @@ impl LeaderEpochs {
         cache
     }
 
-    /// The entries, oldest first.
+    /// Returns the entries of the leader epoch cache, oldest first.
     pub fn entries(&self) -> &[EpochEntry] {
         &self.entries
     }
 
-    /// The newest epoch.
+    /// Returns the newest leader epoch in the cache.
     pub fn latest(&self) -> Option<LeaderEpoch> {
         self.entries.last().map(|entry| entry.epoch)
     }
@@ -148,7 +148,7 @@ mod tests {
     fn end_offsets_of_epochs() {
         let new = cache(EpochEntries::ReplacesConflicting, &[(1, 3), (2, 5), (4, 9)]);
         let old = cache(EpochEntries::KeepsFirst, &[(1, 3), (2, 5), (4, 9)]);
-        // Columns: the requested epoch, the result since KAFKA-7415, the result before it.
+        // Each test case has the requested leader epoch, the result since KAFKA-7415, and the result before that fix.
         for (asked, since, before) in [
             (-1, None, None),
             (0, Some((0, 3)), None), // older than every epoch in the cache

@@ -62,7 +62,7 @@ pub const META_PROPERTIES: &str = "meta.properties";
 /// The topic of the KRaft metadata log. The broker does not manage it as one of its replicas.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// `file.delete.delay.ms`.
+/// The delay before a deleted log's directory is removed (`file.delete.delay.ms`).
 const DELETE_DELAY: Micros = Micros::from_millis(60_000);
 
 /// Whether a release writes `log-start-offset-checkpoint`.

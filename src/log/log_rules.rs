@@ -79,7 +79,7 @@ pub struct LogRules {
 }
 
 impl LogRules {
-    /// Returns the log rules of an era.
+    /// Returns the release-specific behaviour of a log in this release.
     pub fn of(era: &Era) -> LogRules {
         LogRules {
             epoch_cache: truncation::batches_carry_epochs(era),

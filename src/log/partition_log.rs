@@ -138,8 +138,8 @@ pub struct PartitionLog {
 }
 
 impl PartitionLog {
-    /// Creates an empty log in `directory/topic-n`, with the rules of release 3.9.1. A broker instead creates its logs
-    /// through [`super::log_manager::LogManager`], which knows the broker's era.
+    /// Creates an empty log in `directory/topic-n`, with the behaviour of release 3.9.1. A broker instead creates its
+    /// logs through [`super::log_manager::LogManager`], which knows the broker's release.
     ///
     /// # Errors
     /// Returns an error if the disk fails.
@@ -153,7 +153,8 @@ impl PartitionLog {
         PartitionLog::create_with(directory, partition, config, rules, Time::ZERO, disk)
     }
 
-    /// Creates an empty log in `directory/topic-n` with the given rules. Existing files of the same names are emptied.
+    /// Creates an empty log in `directory/topic-n` with the given release-specific behaviour. Existing files of the
+    /// same names are emptied.
     ///
     /// # Errors
     /// Returns an error if the disk fails.
@@ -254,7 +255,7 @@ impl PartitionLog {
         &self.producers
     }
 
-    /// Returns whether [`PartitionLog::forget`] would remove anything.
+    /// Returns whether the log has completed transactions or expired producers for [`PartitionLog::forget`] to remove.
     pub fn has_forgettable(&self, high_watermark: Offset, silent_since: Option<Timestamp>) -> bool {
         self.producers.has_forgettable(high_watermark, silent_since)
     }

@@ -280,7 +280,7 @@ impl ProducerStates {
         self.transactions.first_open()
     }
 
-    /// Returns whether [`ProducerStates::forget`] would remove anything.
+    /// Returns whether there are completed transactions or expired producers for [`ProducerStates::forget`] to remove.
     #[inline]
     pub(super) fn has_forgettable(&self, high_watermark: Offset, silent_since: Option<Timestamp>) -> bool {
         self.transactions.has_ended(high_watermark)

@@ -1,7 +1,7 @@
 //! Encodes and decodes the records inside a batch (message format v2).
 //!
 //! A broker decodes records only for lookups by timestamp, control records, compaction, and when a coordinator loads
-//! its state. Producers encode records, and consumers and the auditor decode them.
+//! its state. Producers encode records, and consumers and the simulator's checks decode them.
 //!
 //! The layout of one record. Each number is a signed varint unless noted:
 //!
@@ -50,11 +50,11 @@ pub struct Record {
     pub timestamp: Timestamp,
     /// The sequence number of the record, or -1 if the producer is not idempotent.
     pub sequence: i32,
-    /// Key, if any.
+    /// The record's key, if it has one.
     pub key: Option<Bytes>,
-    /// Value; `None` is a tombstone.
+    /// The record's value. `None` is a tombstone.
     pub value: Option<Bytes>,
-    /// Headers, in order; names may repeat.
+    /// The record's headers, in order. Header names may repeat.
     pub headers: Vec<(String, Option<Bytes>)>,
 }
 

@@ -11,7 +11,7 @@
 //! failure may undo the truncation.
 //!
 //! If the offset is inside a batch, the whole batch is removed but the log end offset is set to the requested offset,
-//! as in Kafka. No rule of any release truncates inside a batch.
+//! as in Kafka. No release chooses a truncation offset inside a batch.
 
 use super::batch::RecordBatch;
 use super::checkpoint;

@@ -8,7 +8,7 @@ fn zigzag(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)) as u64
 }
 
-/// Writes an unsigned number.
+/// Writes an unsigned varint.
 #[inline(always)]
 pub fn write_unsigned(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
@@ -74,7 +74,7 @@ fn read_bytes(input: &mut &[u8], bytes: usize) -> Option<u64> {
     None
 }
 
-/// Reads an unsigned number of 32 bits.
+/// Reads an unsigned varint of 32 bits.
 #[inline]
 pub fn read_unsigned(input: &mut &[u8]) -> Option<u32> {
     u32::try_from(read_bytes(input, 5)?).ok()

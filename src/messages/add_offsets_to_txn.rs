@@ -8,7 +8,7 @@ use crate::error::KafkaError;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AddOffsetsToTxn version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -20,11 +20,11 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An AddOffsetsToTxn request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddOffsetsToTxnRequest {
-    /// `transactional.id`.
+    /// The producer's `transactional.id`.
     pub transactional_id: Arc<str>,
     /// The producer id and epoch of the sender.
     pub producer: ProducerIdAndEpoch,
-    /// `group.id`.
+    /// The `group.id` of the group whose offsets the transaction commits.
     pub group: Arc<str>,
 }
 

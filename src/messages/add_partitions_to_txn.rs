@@ -12,7 +12,7 @@ use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AddPartitionsToTxn version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -28,7 +28,7 @@ pub const LAST_OF_PRODUCERS: i16 = 3;
 /// An AddPartitionsToTxn request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddPartitionsToTxnRequest {
-    /// `transactional.id`.
+    /// The producer's `transactional.id`.
     pub transactional_id: Arc<str>,
     /// The id and epoch of the producer that writes to the partitions.
     pub producer: ProducerIdAndEpoch,
@@ -46,7 +46,7 @@ pub struct AddPartitionsToTxnResponse {
 }
 
 impl AddPartitionsToTxnRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> AddPartitionsToTxnRequest {
         self.verify_only &= version > LAST_OF_PRODUCERS;
         self

@@ -9,7 +9,7 @@ use crate::command::OperatorError;
 use crate::common::Voter;
 use crate::era::Release;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AddRaftVoter version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0), (Release::new(4, 2, 0), 1)];
 
 /// An AddRaftVoter request.
@@ -29,7 +29,7 @@ pub struct AddRaftVoterResponse {
 }
 
 impl AddRaftVoterRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> AddRaftVoterRequest {
         if version < 1 {
             self.ack_when_committed = None;

@@ -5,7 +5,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId};
 use std::ops::Range;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AllocateProducerIds version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 0, 0), 0)];
 
 /// An AllocateProducerIds request.

@@ -9,7 +9,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AlterPartition version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 7, 0), 0),
     (Release::new(3, 2, 0), 1),
@@ -49,7 +49,7 @@ pub struct IsrChange {
 /// An AlterPartition response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AlterPartitionResponse {
-    /// NOT_CONTROLLER or STALE_BROKER_EPOCH for the whole request.
+    /// The error of the whole request, if any: NOT_CONTROLLER or STALE_BROKER_EPOCH.
     pub error: Option<KafkaError>,
     /// The new state or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<AlteredPartition, KafkaError>)>,
@@ -69,7 +69,7 @@ pub struct AlteredPartition {
 }
 
 impl AlterPartitionRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> AlterPartitionRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|change| change.topic_id = None);

@@ -6,7 +6,7 @@ use crate::era::Release;
 use crate::ids::{BrokerId, TopicPartition};
 use std::collections::BTreeMap;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AlterPartitionReassignments version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 4, 0), 0), (Release::new(4, 1, 0), 1)];
 
 /// An AlterPartitionReassignments request.

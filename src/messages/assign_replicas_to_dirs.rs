@@ -7,7 +7,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest AssignReplicasToDirs version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 7, 0), 0)];
 
 /// An AssignReplicasToDirs request.

@@ -6,7 +6,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest BeginQuorumEpoch version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 7, 0), 0), (Release::new(3, 9, 0), 1)];
 
 /// A BeginQuorumEpoch request.

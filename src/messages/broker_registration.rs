@@ -13,7 +13,7 @@ use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, NodeId};
 use crate::metadata::records::BrokerFeature;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest BrokerRegistration version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 8, 0), 0),
     (Release::new(3, 4, 0), 1),
@@ -30,7 +30,7 @@ pub struct BrokerRegistrationRequest {
     pub incarnation: IncarnationId,
     /// The broker's address.
     pub node: NodeId,
-    /// `broker.rack`.
+    /// The broker's rack (`broker.rack`).
     pub rack: Option<Arc<str>>,
     /// The feature levels that the broker supports.
     pub features: Vec<BrokerFeature>,
@@ -48,7 +48,7 @@ pub struct BrokerRegistrationResponse {
 }
 
 impl BrokerRegistrationRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> BrokerRegistrationRequest {
         if version < 2 {
             self.log_dirs = None;

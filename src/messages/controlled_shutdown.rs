@@ -9,7 +9,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, TopicPartition};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest ControlledShutdown version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new_0(10, 2, 0), 1), (Release::new(2, 2, 0), 2), (Release::new(2, 4, 0), 3)];
 
@@ -32,7 +32,7 @@ pub struct ControlledShutdownResponse {
 }
 
 impl ControlledShutdownRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> ControlledShutdownRequest {
         if version < 2 {
             self.broker_epoch = None;

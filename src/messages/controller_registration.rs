@@ -8,7 +8,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, IncarnationId};
 use crate::metadata::records::ControllerFeature;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest ControllerRegistration version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 7, 0), 0)];
 
 /// A ControllerRegistration request.

@@ -8,7 +8,7 @@ use crate::era::Release;
 use crate::ids::Topic;
 use std::collections::BTreeMap;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest CreateTopics version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),

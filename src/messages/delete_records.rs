@@ -11,7 +11,7 @@ use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest DeleteRecords version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new_0(11, 0, 0), 0), (Release::new(2, 0, 0), 1), (Release::new(2, 6, 0), 2)];
 

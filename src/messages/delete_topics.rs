@@ -7,7 +7,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::Topic;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest DeleteTopics version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),

@@ -5,7 +5,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest DescribeProducers version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0)];
 
 /// A DescribeProducers request.

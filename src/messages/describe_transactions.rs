@@ -10,7 +10,7 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest DescribeTransactions version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 0, 0), 0)];
 
 /// A DescribeTransactions request.

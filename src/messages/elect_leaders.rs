@@ -5,7 +5,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::TopicPartition;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest ElectLeaders version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 2, 0), 0), (Release::new(2, 4, 0), 2)];
 
 /// An ElectLeaders request.

@@ -8,7 +8,7 @@ use crate::error::KafkaError;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest EndTxn version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -24,7 +24,7 @@ pub const BUMPS_EPOCH: i16 = 5;
 /// An EndTxn request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndTxnRequest {
-    /// `transactional.id`.
+    /// The producer's `transactional.id`.
     pub transactional_id: Arc<str>,
     /// The producer id and epoch of the sender.
     pub producer: ProducerIdAndEpoch,

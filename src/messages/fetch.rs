@@ -31,7 +31,7 @@ use crate::log::batch::RecordBatch;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest Fetch version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 3),
     (Release::new_0(11, 0, 0), 5),
@@ -137,8 +137,8 @@ pub struct FetchResponse {
     pub session: i32,
     /// The data of each partition, in request order. An incremental response lists only the partitions with changes.
     pub partitions: Vec<FetchedPartition>,
-    /// The bytes of partial batches: a broker fills the response up to the size limits, and the client discards an
-    /// incomplete last batch. Counted only for consumers.
+    /// The total size in bytes of the partial batches in the response: a broker fills the response up to the size
+    /// limits, and the client discards an incomplete last batch. Counted only for consumers.
     pub cut_off: u64,
 }
 
@@ -213,7 +213,7 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
         self.keep_to(version);
         self
@@ -269,7 +269,7 @@ impl FetchResponse {
         FetchResponse { error: None, session: FetchMetadata::NO_SESSION, partitions, cut_off: 0 }
     }
 
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchResponse {
         for partition in &mut self.partitions {
             if version < 5 {

@@ -14,7 +14,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 use bytes::Bytes;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest FetchSnapshot version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0), (Release::new(3, 9, 0), 1)];
 
 /// A FetchSnapshot request.
@@ -52,7 +52,7 @@ pub struct FetchSnapshotResponse {
 }
 
 impl FetchSnapshotRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchSnapshotRequest {
         if version < 1 {
             self.directory = None;

@@ -12,7 +12,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest FindCoordinator version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -35,7 +35,7 @@ pub enum CoordinatorType {
 /// A FindCoordinator request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FindCoordinatorRequest {
-    /// `group.id`, or `transactional.id`.
+    /// The `group.id` or `transactional.id` whose coordinator is requested.
     pub key: Arc<str>,
     /// Whether the key is a group id or a transactional id.
     pub key_type: CoordinatorType,

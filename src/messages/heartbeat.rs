@@ -6,7 +6,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest Heartbeat version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -18,13 +18,13 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A Heartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HeartbeatRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The generation that the member is in.
     pub generation: i32,
     /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 3 on).
+    /// The `group.instance.id` of a static member (from version 3 on).
     pub instance: Option<Arc<str>>,
 }
 
@@ -36,7 +36,7 @@ pub struct HeartbeatResponse {
 }
 
 impl HeartbeatRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> HeartbeatRequest {
         if version < 3 {
             self.instance = None;

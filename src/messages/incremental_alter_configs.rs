@@ -8,7 +8,7 @@ use crate::era::Release;
 use crate::ids::{BrokerId, Topic};
 use std::collections::BTreeMap;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest IncrementalAlterConfigs version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 3, 0), 0), (Release::new(2, 4, 0), 1)];
 
 /// The resource whose configuration is changed (`ConfigResource`).

@@ -17,7 +17,7 @@ use crate::ids::ProducerIdAndEpoch;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest InitProducerId version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -33,9 +33,9 @@ pub const CARRIES_PRODUCER: i16 = 3;
 /// An InitProducerId request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct InitProducerIdRequest {
-    /// `transactional.id`.
+    /// The producer's `transactional.id`.
     pub transactional_id: Option<Arc<str>>,
-    /// `transaction.timeout.ms`.
+    /// How long a transaction may stay open (`transaction.timeout.ms`).
     pub timeout: Micros,
     /// The producer's current id and epoch, if it has them (from version 3 on).
     pub producer: Option<ProducerIdAndEpoch>,
@@ -49,7 +49,7 @@ pub struct InitProducerIdResponse {
 }
 
 impl InitProducerIdRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> InitProducerIdRequest {
         if version < CARRIES_PRODUCER {
             self.producer = None;

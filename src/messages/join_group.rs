@@ -23,7 +23,7 @@ use crate::time::Micros;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest JoinGroup version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),
@@ -48,17 +48,17 @@ pub const NO_GENERATION: i32 = -1;
 /// A JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinGroupRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
-    /// `client.id`.
+    /// The consumer's `client.id`.
     pub client: Arc<str>,
-    /// `session.timeout.ms`.
+    /// The member's session timeout (`session.timeout.ms`).
     pub session_timeout: Micros,
-    /// `max.poll.interval.ms`.
+    /// The rebalance timeout, which is the consumer's `max.poll.interval.ms`.
     pub rebalance_timeout: Micros,
     /// The member id, or an empty string for a new member.
     pub member: Arc<str>,
-    /// `group.instance.id`.
+    /// The `group.instance.id` of a static member.
     pub instance: Option<Arc<str>>,
     /// The protocol type, which is `consumer` for consumers.
     pub protocol_type: Arc<str>,
@@ -94,7 +94,7 @@ pub struct JoinGroupResponse {
 pub struct JoinedMember {
     /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 5 on).
+    /// The `group.instance.id` of a static member (from version 5 on).
     pub instance: Option<Arc<str>>,
     /// The member's serialized subscription.
     pub subscription: Bytes,
@@ -135,7 +135,7 @@ impl JoinGroupResponse {
         }
     }
 
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> JoinGroupResponse {
         if version < 5 {
             self.members.iter_mut().for_each(|member| member.instance = None);

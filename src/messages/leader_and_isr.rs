@@ -18,7 +18,7 @@ use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest LeaderAndIsr version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new(1, 0, 0), 1),
@@ -74,14 +74,14 @@ pub struct LeaderAndIsrPartition {
 /// A LeaderAndIsr response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LeaderAndIsrResponse {
-    /// STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH for the whole request.
+    /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
     pub error: Option<KafkaError>,
     /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl LeaderAndIsrRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> LeaderAndIsrRequest {
         if version < 2 {
             self.broker_epoch = None;

@@ -8,7 +8,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest LeaveGroup version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -23,7 +23,7 @@ const CARRIES_MEMBER_LIST: i16 = 3;
 /// A LeaveGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveGroupRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The members that leave.
     pub members: Vec<LeavingMember>,
@@ -34,7 +34,7 @@ pub struct LeaveGroupRequest {
 pub struct LeavingMember {
     /// The member id. It is empty for a static member that an operator removes.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 3 on).
+    /// The `group.instance.id` of a static member (from version 3 on).
     pub instance: Option<Arc<str>>,
     /// The reason for leaving (from version 5 on).
     pub reason: Option<Arc<str>>,
@@ -54,14 +54,14 @@ pub struct LeaveGroupResponse {
 pub struct LeftMember {
     /// The member id from the request.
     pub member: Arc<str>,
-    /// `group.instance.id`.
+    /// The `group.instance.id` of a static member.
     pub instance: Option<Arc<str>>,
     /// The error, if the member could not be removed.
     pub error: Option<KafkaError>,
 }
 
 impl LeaveGroupRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> LeaveGroupRequest {
         if version < CARRIES_MEMBER_LIST {
             assert_eq!(
@@ -85,7 +85,7 @@ impl LeaveGroupRequest {
 }
 
 impl LeaveGroupResponse {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> LeaveGroupResponse {
         if version < CARRIES_MEMBER_LIST {
             let member_error = self.members.first().and_then(|member| member.error);

@@ -18,7 +18,7 @@ use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
 use crate::time::Timestamp;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest ListOffsets version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),
@@ -74,7 +74,7 @@ pub struct ListedOffset {
 }
 
 impl ListOffsetsRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> ListOffsetsRequest {
         if version < 2 {
             self.isolation = IsolationLevel::ReadUncommitted;

@@ -8,7 +8,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest ListTransactions version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(3, 0, 0), 0), (Release::new(3, 8, 0), 1), (Release::new(4, 1, 0), 2)];
 

@@ -13,7 +13,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest Metadata version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 4),
@@ -69,9 +69,9 @@ pub struct PartitionMetadata {
     pub leader: Option<BrokerId>,
     /// The leader's epoch (from version 7 on).
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Assigned replicas.
+    /// The brokers that are assigned a replica of the partition.
     pub replicas: Vec<BrokerId>,
-    /// In-sync replicas.
+    /// The partition's in-sync replicas.
     pub isr: Vec<BrokerId>,
 }
 
@@ -83,7 +83,7 @@ impl MetadataRequest {
 }
 
 impl MetadataResponse {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> MetadataResponse {
         if version < 7 {
             for topic in &mut self.topics {

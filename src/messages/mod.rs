@@ -88,15 +88,15 @@ use crate::error::KafkaError;
 /// The component that handles an API in a KRaft cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Route {
-    /// A controller does not handle the API.
+    /// A broker handles the API, and a controller does not.
     Broker,
-    /// The controller handles it. Only brokers and controllers send it.
+    /// The controller handles the API. Only brokers and controllers send such requests.
     Controller,
-    /// The controller handles it. A client sends it to a broker, which forwards it.
+    /// The controller handles the API. A client sends the request to a broker, which forwards it.
     ControllerAdmin,
-    /// The Raft client of a controller node handles it. Only brokers and controllers send it.
+    /// The Raft client of a controller node handles the API. Only brokers and controllers send such requests.
     Raft,
-    /// The Raft client of a controller node handles it. A client sends it to a broker, which forwards it.
+    /// The Raft client of a controller node handles the API. A client sends the request to a broker, which forwards it.
     RaftAdmin,
 }
 
@@ -136,7 +136,8 @@ macro_rules! apis {
         /// A response of any API.
         #[derive(Clone, PartialEq, Debug)]
         pub enum Response {
-            /// No response: releases the channel after a produce with `acks=0`.
+            /// A placeholder for a Produce with `acks=0`, which gets no response. It frees the connection for the next
+            /// request.
             None,
             $($(#[$doc])* $name($module::$response),)*
         }
@@ -174,7 +175,7 @@ macro_rules! apis {
                 response.unwrap_or_else(|| panic!("a controller does not handle {self:?}"))
             }
 
-            /// Returns the newest version that a release supports, or `None` if it does not know the API.
+            /// Returns the newest version of this API that a release supports, or `None` if it does not know the API.
             #[inline]
             pub fn newest_version(self, release: Release) -> Option<i16> {
                 if self.is_zookeeper_only() && !release.has_zookeeper() {
@@ -191,7 +192,7 @@ macro_rules! apis {
                 match self { $(Request::$name(_) => ApiKey::$name,)* }
             }
 
-            /// Drops the fields that `version` does not have.
+            /// Drops the fields that this version of the API does not have.
             fn for_version(self, version: i16) -> Request {
                 match self { $(Request::$name(request) => request.for_version(version).into(),)* }
             }
@@ -291,7 +292,7 @@ apis! {
     add_offsets_to_txn: AddOffsetsToTxn(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse) = 25, Broker;
     /// A producer commits or aborts its transaction.
     end_txn: EndTxn(EndTxnRequest, EndTxnResponse) = 26, Broker;
-    /// The transaction coordinator has commit or abort markers written to partitions.
+    /// The transaction coordinator requests a broker to write commit or abort markers to its partitions.
     write_txn_markers: WriteTxnMarkers(WriteTxnMarkersRequest, WriteTxnMarkersResponse) = 27, Broker;
     /// A producer commits a group's offsets as part of its transaction.
     txn_offset_commit: TxnOffsetCommit(TxnOffsetCommitRequest, TxnOffsetCommitResponse) = 28, Broker;
@@ -382,10 +383,10 @@ impl ApiKey {
 
     /// Returns the names of a renamed API, each with the first release that uses it. Empty for other APIs.
     fn names(self) -> &'static [(Release, &'static str)] {
-        // Renamed by KIP-704.
+        // KIP-704 renamed AlterIsr to AlterPartition.
         const ALTER_PARTITION: &[(Release, &str)] =
             &[(Release::FIRST, "AlterIsr"), (Release::new(3, 2, 0), "AlterPartition")];
-        // Renamed by KIP-98, which added transaction coordinators.
+        // KIP-98, which added transaction coordinators, renamed GroupCoordinator to FindCoordinator.
         const FIND_COORDINATOR: &[(Release, &str)] =
             &[(Release::FIRST, "GroupCoordinator"), (Release::new_0(11, 0, 0), "FindCoordinator")];
         match self {
@@ -395,7 +396,7 @@ impl ApiKey {
         }
     }
 
-    /// Returns the name of the API in `era`. AlterPartition was called AlterIsr up to 3.1, and FindCoordinator was
+    /// Returns the name of the API in a release. AlterPartition was called AlterIsr up to 3.1, and FindCoordinator was
     /// called GroupCoordinator up to 0.10.2.
     pub fn name_in(self, era: &Era) -> &'static str {
         era.release.look_up(self.names()).copied().unwrap_or(self.name())
@@ -419,8 +420,8 @@ impl ApiKey {
         )
     }
 
-    /// Returns the oldest version that a release supports, assuming that it knows the API. Release 4.0 removed many
-    /// versions that only releases before 2.1 need (KIP-896).
+    /// Returns the oldest version of this API that a release supports, assuming that it knows the API. Release 4.0
+    /// removed many versions that only releases before 2.1 need (KIP-896).
     #[inline]
     pub fn oldest_version(self, release: Release) -> i16 {
         const V4: Release = Release::new(4, 0, 0);
@@ -438,7 +439,8 @@ impl ApiKey {
         release.look_up(versions).copied().unwrap_or(0)
     }
 
-    /// Returns the version that two releases use with each other, or `None` if they have no version in common.
+    /// Returns the version of this API that two releases use with each other, or `None` if they have no version in
+    /// common.
     pub fn version(self, own: &Era, peer: &Era) -> Option<i16> {
         let newest = self.newest_version(own.release)?.min(self.newest_version(peer.release)?);
         let oldest = self.oldest_version(own.release).max(self.oldest_version(peer.release));

@@ -16,7 +16,7 @@ use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order. Version 9 is
+/// The newest OffsetCommit version that a release supports. Each entry applies from its release on. Version 9 is
 /// defined in 3.6, but not advertised there.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
@@ -32,13 +32,13 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An OffsetCommit request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetCommitRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The generation that the member is in, or -1.
     pub generation: i32,
     /// The member id, or an empty string for a consumer that is not a member.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 7 on).
+    /// The `group.instance.id` of a static member (from version 7 on).
     pub instance: Option<Arc<str>>,
     /// How long to retain the offsets (up to version 4). Kafka's consumer never sets it.
     pub retention: Option<Micros>,
@@ -67,7 +67,7 @@ pub struct OffsetCommitResponse {
 }
 
 impl OffsetCommitRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> OffsetCommitRequest {
         if version >= 5 {
             self.retention = None;

@@ -16,7 +16,7 @@ use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest OffsetFetch version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 3),
@@ -32,7 +32,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An OffsetFetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetFetchRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The requested partitions. `None` means all partitions for which the group has committed an offset.
     pub partitions: Option<Vec<TopicPartition>>,
@@ -62,7 +62,7 @@ pub struct CommittedOffset {
 }
 
 impl OffsetFetchRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> OffsetFetchRequest {
         if version < 7 {
             self.require_stable = false;
@@ -77,7 +77,7 @@ impl OffsetFetchRequest {
 }
 
 impl OffsetFetchResponse {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> OffsetFetchResponse {
         if version < 5 {
             for committed in self.partitions.iter_mut().filter_map(|(_, committed)| committed.as_mut().ok()) {

@@ -13,7 +13,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest OffsetsForLeaderEpoch version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -59,7 +59,7 @@ pub struct EpochEndOffset {
 }
 
 impl OffsetsForLeaderEpochRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|question| question.current_leader_epoch = None);
@@ -74,7 +74,7 @@ impl OffsetsForLeaderEpochRequest {
 }
 
 impl OffsetsForLeaderEpochResponse {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochResponse {
         if version < 1 {
             self.partitions.iter_mut().flat_map(|(_, answer)| answer).for_each(|end| end.leader_epoch = None);

@@ -22,7 +22,7 @@ use crate::log::batch::RecordSet;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest Produce version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 3),
@@ -63,7 +63,7 @@ pub(crate) const HAS_TOPIC_IDS: i16 = 13;
 /// A produce request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProduceRequest {
-    /// `transactional.id`, if the producer is in a transaction.
+    /// The producer's `transactional.id`, if the producer is in a transaction.
     pub transactional_id: Option<Arc<str>>,
     /// The acknowledgement that the producer requires.
     pub acks: Acks,
@@ -98,7 +98,7 @@ pub struct ProduceOutcome {
 }
 
 impl ProduceRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> ProduceRequest {
         if version < HAS_TOPIC_IDS {
             self.topic_ids.clear();

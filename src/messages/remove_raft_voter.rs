@@ -5,7 +5,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, DirectoryId};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest RemoveRaftVoter version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0)];
 
 /// A RemoveRaftVoter request.

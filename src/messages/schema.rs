@@ -13,7 +13,7 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub struct Writer {
     bytes: Vec<u8>,
-    /// Whether lengths are varints.
+    /// Whether lengths are written as varints, as in the flexible message versions of KIP-482.
     flexible: bool,
 }
 
@@ -25,7 +25,8 @@ impl Writer {
         writer
     }
 
-    /// Creates a writer for a flexible version. Each struct must end with [`Writer::tagged_fields`].
+    /// Creates a writer for a message version with the flexible encoding (KIP-482). Each struct must end with
+    /// [`Writer::tagged_fields`].
     pub fn flexible() -> Writer {
         Writer { flexible: true, ..Writer::default() }
     }
@@ -147,12 +148,12 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Reads from the beginning of these bytes.
+    /// Creates a reader that starts at the beginning of these bytes.
     pub fn new(bytes: &Bytes) -> Reader {
         Reader { rest: bytes.clone(), flexible: false }
     }
 
-    /// Reads a flexible version from the beginning of these bytes.
+    /// Creates a reader for a message in Kafka's flexible encoding (KIP-482), starting at the beginning of these bytes.
     pub fn flexible(bytes: &Bytes) -> Reader {
         Reader { rest: bytes.clone(), flexible: true }
     }
@@ -253,7 +254,7 @@ impl Reader {
         }
     }
 
-    /// Skips the tagged fields at the end of a struct, if the version is flexible.
+    /// Skips the tagged fields at the end of a struct, if the message version uses the flexible encoding (KIP-482).
     pub fn end_of_struct(&mut self) -> Result<(), Malformed> {
         if !self.flexible {
             return Ok(());

@@ -9,7 +9,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest StopReplica version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new(2, 2, 0), 1),
@@ -45,14 +45,14 @@ pub struct StopReplicaPartition {
 /// A StopReplica response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct StopReplicaResponse {
-    /// STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH for the whole request.
+    /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
     pub error: Option<KafkaError>,
     /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl StopReplicaRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> StopReplicaRequest {
         if version < 1 {
             self.broker_epoch = None;

@@ -12,7 +12,7 @@ use crate::error::KafkaError;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest SyncGroup version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -25,13 +25,13 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A SyncGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SyncGroupRequest {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The generation id from the JoinGroup response.
     pub generation: i32,
     /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 3 on).
+    /// The `group.instance.id` of a static member (from version 3 on).
     pub instance: Option<Arc<str>>,
     /// The protocol type, such as `consumer` (from version 5 on).
     pub protocol_type: Option<Arc<str>>,
@@ -55,7 +55,7 @@ pub struct SyncGroupResponse {
 }
 
 impl SyncGroupRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> SyncGroupRequest {
         if version < 3 {
             self.instance = None;
@@ -84,7 +84,7 @@ impl SyncGroupResponse {
         }
     }
 
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> SyncGroupResponse {
         if version < 5 {
             (self.protocol_type, self.protocol) = (None, None);

@@ -15,7 +15,7 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::offset_commit::OffsetCommitPartition;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest TxnOffsetCommit version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -34,20 +34,20 @@ pub const ADDS_PARTITION: i16 = 5;
 /// The group membership of the consumer whose offsets are committed (`ConsumerGroupMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConsumerGroupMetadata {
-    /// `group.id`.
+    /// The `group.id` of the consumer group.
     pub group: Arc<str>,
     /// The consumer's generation id, or -1.
     pub generation: i32,
     /// The member id, or an empty string if no member is given.
     pub member: Arc<str>,
-    /// `group.instance.id`.
+    /// The `group.instance.id` of a static member.
     pub instance: Option<Arc<str>>,
 }
 
 /// A TxnOffsetCommit request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TxnOffsetCommitRequest {
-    /// `transactional.id`.
+    /// The producer's `transactional.id`.
     pub transactional_id: Arc<str>,
     /// The producer id and epoch of the transaction.
     pub producer: ProducerIdAndEpoch,
@@ -72,7 +72,7 @@ impl ConsumerGroupMetadata {
 }
 
 impl TxnOffsetCommitRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> TxnOffsetCommitRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|partition| partition.leader_epoch = None);

@@ -7,7 +7,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest UpdateFeatures version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(2, 7, 0), 0), (Release::new(3, 3, 0), 1), (Release::new(4, 0, 0), 2)];
 

@@ -14,7 +14,7 @@ use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, Topic, TopicId}
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use std::sync::Arc;
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest UpdateMetadata version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 3),
     (Release::new(1, 0, 0), 4),
@@ -46,12 +46,12 @@ pub struct UpdateMetadataRequest {
 /// An UpdateMetadata response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct UpdateMetadataResponse {
-    /// STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
+    /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
     pub error: Option<KafkaError>,
 }
 
 impl UpdateMetadataRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> UpdateMetadataRequest {
         if version < 5 {
             self.broker_epoch = None;

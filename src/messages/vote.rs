@@ -13,7 +13,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest Vote version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(2, 7, 0), 0), (Release::new(3, 9, 0), 1), (Release::new(4, 0, 0), 2)];
 
@@ -48,7 +48,7 @@ pub struct VoteResponse {
 }
 
 impl VoteRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> VoteRequest {
         if version < 1 {
             (self.voter, self.candidate_directory) = (None, None);

@@ -10,7 +10,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 
-/// The newest version of this API that each release supports, by first release, in ascending order.
+/// The newest WriteTxnMarkers version that a release supports. Each entry applies from its release on.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new_0(11, 0, 0), 0), (Release::new(2, 8, 0), 1), (Release::new(4, 2, 0), 2)];
 
@@ -47,7 +47,7 @@ pub struct WriteTxnMarkersResponse {
 }
 
 impl WriteTxnMarkersRequest {
-    /// Drops the fields that `version` does not have.
+    /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> WriteTxnMarkersRequest {
         if version < 2 {
             self.markers.iter_mut().for_each(|marker| marker.transaction_version = 0);

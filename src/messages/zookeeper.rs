@@ -84,7 +84,7 @@ pub enum Op {
         /// The expected znode version.
         version: Option<ZkVersion>,
     },
-    /// In a multi: fail unless the znode has this version.
+    /// Within a ZooKeeper multi request: fail the whole request unless the znode has this version.
     Check {
         /// The path of the znode to check.
         path: Path,
@@ -254,13 +254,13 @@ pub struct WatchEvent {
 /// The kind of change that a ZooKeeper watch reports.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum WatchKind {
-    /// `NodeCreated`.
+    /// The watched znode was created (`NodeCreated`).
     Created,
-    /// `NodeDeleted`.
+    /// The watched znode was deleted (`NodeDeleted`).
     Deleted,
-    /// `NodeDataChanged`.
+    /// The data of the watched znode changed (`NodeDataChanged`).
     DataChanged,
-    /// `NodeChildrenChanged`.
+    /// The list of children of the watched znode changed (`NodeChildrenChanged`).
     ChildrenChanged,
 }
 

@@ -50,15 +50,15 @@ codes! {
         /// An unknown resource type.
         #[default]
         Unknown = 0,
-        /// A topic.
+        /// The setting belongs to a topic.
         Topic = 2,
-        /// A broker, or all brokers if the resource's name is empty.
+        /// The setting belongs to a broker, or to all brokers if the resource's name is empty.
         Broker = 4,
-        /// The log levels of a broker.
+        /// The setting is a log level of a broker.
         BrokerLogger = 8,
-        /// A client metrics subscription.
+        /// The setting belongs to a client metrics subscription.
         ClientMetrics = 16,
-        /// A group.
+        /// The setting belongs to a group.
         Group = 32,
     }
 }

@@ -29,7 +29,7 @@ pub struct BrokerRegistration {
     pub incarnation: IncarnationId,
     /// The network address of the broker.
     pub node: NodeId,
-    /// `broker.rack`.
+    /// The broker's rack (`broker.rack`).
     pub rack: Option<Arc<str>>,
     /// Whether the broker is fenced, so that it may not be a leader or join an ISR.
     pub fenced: bool,
@@ -185,7 +185,7 @@ pub struct TopicImage {
     pub partitions: BTreeMap<i32, PartitionRegistration>,
 }
 
-/// Settings by name.
+/// The settings of one topic or broker, by setting name.
 pub type Settings = BTreeMap<Arc<str>, Arc<str>>;
 
 /// The metadata of the whole cluster.
@@ -201,7 +201,7 @@ pub struct MetadataImage {
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// Settings of topics and brokers.
     pub configs: BTreeMap<(ConfigResourceType, Arc<str>), Settings>,
-    /// Finalized features.
+    /// The finalized level of each feature, by feature name.
     pub features: BTreeMap<Arc<str>, i16>,
     /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
@@ -218,7 +218,7 @@ pub enum Change {
     Partition(TopicPartition),
     /// A topic was deleted, together with these partitions.
     TopicRemoved(Topic, Vec<TopicPartition>),
-    /// The settings of a topic changed, or with `None`, broker settings.
+    /// The settings of a topic changed. `None` means that broker settings changed.
     Settings(Option<Topic>),
 }
 

@@ -78,7 +78,7 @@ flexible! {
         host: Arc<str>,
         /// The port of the listener.
         port: u16,
-        /// `SecurityProtocol`: 0 is PLAINTEXT.
+        /// The id of the listener's `SecurityProtocol`. 0 is PLAINTEXT.
         security_protocol: i16,
     }
 }
@@ -115,7 +115,7 @@ records! {
         end_points: Vec<BrokerEndpoint>,
         /// The feature levels that the broker supports.
         features: Vec<BrokerFeature>,
-        /// `broker.rack`.
+        /// The broker's rack (`broker.rack`).
         rack: Option<Arc<str>>,
         /// Whether the broker is fenced.
         fenced: bool = true,
@@ -248,7 +248,7 @@ records! {
         broker_id: BrokerId,
         /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1),
-        /// The first id after the block.
+        /// The first producer id after the allocated block.
         next_producer_id: i64,
     }
 

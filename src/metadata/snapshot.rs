@@ -23,18 +23,18 @@ pub struct SnapshotGenerator {
     /// The maximum time between snapshots. Zero disables time-based snapshots.
     interval: Micros,
     bytes: u64,
-    /// When the counting started. `None` during startup, while the existing log is replayed.
+    /// When counting towards the next snapshot started. `None` during startup, while the existing log is replayed.
     since: Option<Time>,
 }
 
 impl SnapshotGenerator {
-    /// Creates the generator for a process that has not started yet.
+    /// Creates the metadata snapshot generator for a process that has not started yet.
     pub fn new(config: &BrokerConfig) -> SnapshotGenerator {
         let (most_bytes, interval) = (config.metadata_snapshot_bytes, config.metadata_snapshot_interval);
         SnapshotGenerator { most_bytes, interval, bytes: 0, since: None }
     }
 
-    /// Restarts the counting, because a snapshot was loaded.
+    /// Restarts counting the bytes and time until the next snapshot, because a snapshot was loaded.
     pub fn on_loaded(&mut self, now: Time) {
         (self.bytes, self.since) = (0, Some(now));
     }

@@ -27,7 +27,7 @@ macro_rules! levels {
             $($(#[$doc])* pub const $constant: MetadataVersion = MetadataVersion($level);)*
         }
 
-        /// All levels, in ascending order and numbered consecutively from 1.
+        /// All `metadata.version` levels, in ascending order and numbered consecutively from 1.
         const LEVELS: &[Level] = &[$(Level {
             version: MetadataVersion::$constant,
             name: $name,
@@ -39,9 +39,9 @@ macro_rules! levels {
 }
 
 levels! {
-    /// The level that is assumed for a metadata log that records no level.
+    /// The `metadata.version` level that is assumed for a metadata log that records no level.
     IBP_3_0_IV1 = 1, "3.0-IV1", changed;
-    /// Topic ids in Fetch (KIP-516).
+    /// This `metadata.version` adds topic ids to Fetch (KIP-516).
     IBP_3_1_IV0 = 2, "3.1-IV0";
     /// Leaders recover after an unclean election (KIP-704).
     IBP_3_2_IV0 = 3, "3.2-IV0", changed;
@@ -53,9 +53,9 @@ levels! {
     IBP_3_3_IV2 = 6, "3.3-IV2", changed;
     /// Controlled shutdown is recorded in the broker's registration (KIP-841).
     IBP_3_3_IV3 = 7, "3.3-IV3", changed;
-    /// Migration from ZooKeeper to KRaft (KIP-866).
+    /// This `metadata.version` adds the migration from ZooKeeper to KRaft (KIP-866).
     IBP_3_4_IV0 = 8, "3.4-IV0", changed;
-    /// Tiered storage (KIP-405).
+    /// This `metadata.version` adds tiered storage (KIP-405).
     IBP_3_5_IV0 = 9, "3.5-IV0";
     /// Followers send their broker epoch in Fetch requests (KIP-903).
     IBP_3_5_IV1 = 10, "3.5-IV1";
@@ -63,11 +63,11 @@ levels! {
     IBP_3_5_IV2 = 11, "3.5-IV2", changed;
     /// Shrinking the ISR does not bump the leader epoch (KAFKA-15021).
     IBP_3_6_IV0 = 12, "3.6-IV0";
-    /// Metadata transactions (KIP-868).
+    /// This `metadata.version` adds metadata transactions (KIP-868).
     IBP_3_6_IV1 = 13, "3.6-IV1", changed;
-    /// Delegation tokens.
+    /// This `metadata.version` adds delegation tokens.
     IBP_3_6_IV2 = 14, "3.6-IV2", changed;
-    /// Controllers register (KIP-919).
+    /// From this `metadata.version` on, controllers register in the metadata log (KIP-919).
     IBP_3_7_IV0 = 15, "3.7-IV0", changed;
     /// A reserved `metadata.version` level that adds nothing.
     IBP_3_7_IV1 = 16, "3.7-IV1";
@@ -97,11 +97,11 @@ levels! {
     IBP_4_2_IV0 = 28, "4.2-IV0";
     /// A new version of the ListOffsets request (KIP-1023).
     IBP_4_2_IV1 = 29, "4.2-IV1";
-    /// Cordoned log directories (KIP-1066).
+    /// This `metadata.version` adds cordoned log directories (KIP-1066).
     IBP_4_3_IV0 = 30, "4.3-IV0", changed;
     /// Clusters formatted with this level get `share.version` 2.
     IBP_4_4_IV0 = 31, "4.4-IV0";
-    /// ACLs for IP address ranges.
+    /// This `metadata.version` adds ACLs for IP address ranges.
     IBP_4_4_IV1 = 32, "4.4-IV1", changed;
     /// Controllers can be unregistered.
     IBP_4_4_IV2 = 33, "4.4-IV2", changed;
@@ -124,29 +124,29 @@ const SUPPORTED: &[(Release, (MetadataVersion, MetadataVersion))] = &[
 ];
 
 impl MetadataVersion {
-    /// The feature's name.
+    /// The name of the `metadata.version` feature.
     pub const FEATURE_NAME: &'static str = "metadata.version";
-    /// The lowest level that a cluster can be formatted with or downgraded to. Lower levels cannot be stored in the
-    /// log.
+    /// The lowest `metadata.version` that a cluster can be formatted with or downgraded to. Lower levels cannot be
+    /// stored in the metadata log.
     pub const MINIMUM_BOOTSTRAP_VERSION: MetadataVersion = MetadataVersion::IBP_3_3_IV0;
 
-    /// Returns the stable levels that a release supports, as its nodes report them when they register. Returns `None`
-    /// before 3.3.1, the first release with KRaft.
+    /// Returns the stable `metadata.version` levels that a release supports, as its nodes report them when they
+    /// register. Returns `None` before 3.3.1, the first release with KRaft.
     pub fn supported_by(release: Release) -> Option<RangeInclusive<MetadataVersion>> {
         release.look_up(SUPPORTED).map(|(least, newest)| *least..=*newest)
     }
 
-    /// Returns the level with which a release formats new clusters: its newest stable level.
+    /// Returns the `metadata.version` with which a release formats new clusters: its newest stable level.
     pub fn latest_production(release: Release) -> Option<MetadataVersion> {
         MetadataVersion::supported_by(release).map(|levels| *levels.end())
     }
 
-    /// The level's number.
+    /// Returns the feature level of this `metadata.version` as a number.
     pub fn feature_level(self) -> i16 {
         self.0
     }
 
-    /// Returns the level with this number, if it is stable in any release up to 4.4.0.
+    /// Returns the `metadata.version` with this feature level, if it is stable in any release up to 4.4.0.
     pub fn from_feature_level(level: i16) -> Option<MetadataVersion> {
         LEVELS.iter().map(|known| known.version).find(|version| version.0 == level)
     }

@@ -1,11 +1,11 @@
-//! Notes about a broker process.
+//! The events that a broker process reports to the simulator.
 
 use super::notes;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch};
 use crate::messages::ApiKey;
 
 notes! {
-    /// A note about a broker process.
+    /// An event that a broker process reports to the simulator.
     BrokerNote {
         /// The broker started and read its log directory.
         Started {

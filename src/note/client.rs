@@ -1,4 +1,4 @@
-//! Notes about producers, consumers and admin clients.
+//! The events that producers, consumers and admin clients report to the simulator.
 
 use super::{Decided, notes};
 use crate::command::{ClientError, SendId};
@@ -7,7 +7,7 @@ use crate::time::Micros;
 use std::sync::Arc;
 
 notes! {
-    /// A note about a client.
+    /// An event that a client reports to the simulator.
     ClientNote {
         /// The client received a Metadata response.
         MetadataRefreshed {
@@ -18,7 +18,7 @@ notes! {
         },
         /// A producer will retry a batch.
         Retries {
-            /// The id of the send that is retried.
+            /// The id of the `send()` call whose record is retried.
             send: SendId,
             /// The partition of the batch.
             partition: TopicPartition,
@@ -57,7 +57,7 @@ notes! {
         },
         /// An idempotent producer resets its producer id, and will request a new one.
         ProducerIdGivenUp {
-            /// The rule that decided the reset.
+            /// The release-dependent rule that made the producer reset its producer id.
             decided: Decided,
         },
         /// An idempotent producer restarts the sequence numbers of a partition at 0.
@@ -66,17 +66,17 @@ notes! {
             partition: TopicPartition,
             /// The producer epoch of the new sequence.
             epoch: i16,
-            /// The rule that decided the restart.
+            /// The release-dependent rule that made the producer restart its sequence numbers.
             decided: Decided,
         },
         /// A producer sends InitProducerId to its transaction coordinator, for a producer id or an epoch bump.
         AsksForEpoch {
-            /// `transactional.id`.
+            /// The producer's `transactional.id`.
             transactional_id: Arc<str>,
         },
         /// A producer discovered its transaction coordinator.
         TransactionCoordinatorFound {
-            /// `transactional.id`.
+            /// The producer's `transactional.id`.
             transactional_id: Arc<str>,
             /// The broker that is the transaction coordinator.
             broker: BrokerId,
@@ -97,31 +97,31 @@ notes! {
         CoordinatorBusy,
         /// A producer is fenced: another producer took its `transactional.id`, or its transaction timed out.
         Fenced {
-            /// The rule that decided, if a rule affected the outcome.
+            /// The release-dependent rule that led to the producer being fenced, if one did.
             decided: Option<Decided>,
         },
         /// A producer has an abortable error: its transaction can only be aborted.
         CanOnlyAbort {
             /// The abortable error.
             error: crate::error::KafkaError,
-            /// The rule that decided, if a rule affected the outcome.
+            /// The release-dependent rule that made the error abortable, if one did.
             decided: Option<Decided>,
         },
         /// A producer has a fatal error, and cannot run any more transactions.
         TransactionsEnd {
             /// The fatal error.
             error: crate::error::KafkaError,
-            /// The rule that decided, if a rule affected the outcome.
+            /// The release-dependent rule that made the error fatal, if one did.
             decided: Option<Decided>,
         },
         /// An application blocks in `send()` because `buffer.memory` is exhausted.
         BufferFull {
-            /// The id of the blocked send.
+            /// The id of the blocked `send()` call.
             send: SendId,
         },
         /// An application calls `send()`, which never returns (rule `empty-batch-size`).
         SendHangs {
-            /// The id of the send that never returns.
+            /// The id of the `send()` call that never returns.
             send: SendId,
         },
         /// The client cannot get metadata from any known broker. It discards its metadata and uses `bootstrap.servers`
@@ -192,10 +192,10 @@ notes! {
         },
         /// A consumer leaves its group because its application has not polled within `max.poll.interval.ms`.
         PollTimedOut {
-            /// `max.poll.interval.ms`.
+            /// The consumer's `max.poll.interval.ms`.
             interval: Micros,
         },
-        /// A consumer's fetch failed. An error that only repeats is noted once.
+        /// A consumer's fetch failed. If the same error repeats, it is reported only once.
         FetchRefused {
             /// The partition that the consumer fetched.
             partition: TopicPartition,
@@ -208,7 +208,7 @@ notes! {
 }
 
 impl ClientNote {
-    /// Returns the rule that decided the noted event, if any.
+    /// Returns the release-dependent rule that decided this event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             ClientNote::ProducerIdGivenUp { decided } | ClientNote::NumbersFromZero { decided, .. } => {

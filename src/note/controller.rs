@@ -1,4 +1,4 @@
-//! Notes about the ZooKeeper controller.
+//! The events that the controller of a ZooKeeper cluster reports to the simulator.
 
 use super::notes;
 use crate::common::{PartitionState, ReplicaState};
@@ -47,7 +47,7 @@ impl fmt::Display for LeadershipReason {
 }
 
 notes! {
-    /// A note about the ZooKeeper controller.
+    /// An event that the controller of a ZooKeeper cluster reports to the simulator.
     ControllerNote {
         /// The broker created `/controller` and became the controller.
         Elected {
@@ -81,7 +81,7 @@ notes! {
         },
         /// The controller saw brokers start or fail.
         BrokersChanged {
-            /// The event that triggered the check, by its name in this release.
+            /// The controller event that triggered the check for changed brokers, by its name in this release.
             event: &'static str,
             /// The brokers that started.
             started: Vec<BrokerId>,
@@ -170,7 +170,7 @@ notes! {
         },
         /// The controller sent a control request to a broker.
         Sent {
-            /// LeaderAndIsr, StopReplica or UpdateMetadata.
+            /// The API of the control request: LeaderAndIsr, StopReplica or UpdateMetadata.
             api: ApiKey,
             /// The broker that the request was sent to.
             to: BrokerId,

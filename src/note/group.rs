@@ -1,4 +1,4 @@
-//! Notes that a group coordinator emits about a consumer group.
+//! The events that a group coordinator reports to the simulator about a consumer group.
 
 use super::notes;
 use crate::common::Reason;
@@ -6,7 +6,7 @@ use crate::ids::{Offset, TopicPartition};
 use std::sync::Arc;
 
 notes! {
-    /// A note about a consumer group.
+    /// An event that a group coordinator reports to the simulator about a consumer group.
     GroupNote {
         /// A new member was added to the group.
         MemberJoined {

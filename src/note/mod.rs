@@ -1,5 +1,5 @@
-//! Notes: protocol events that a node reports, in the terms of Kafka and its TLA+ specifications. Stories, `sees` and
-//! coverage use them.
+//! Notes: protocol events that a node reports to the simulator, in the terms of Kafka and its TLA+ specifications. They
+//! are used for the printed story of a run, for the events that a scenario expects (`sees`), and for coverage.
 //!
 //! A note only explains a run and never affects it. Checkers never read notes. There is one file for each kind of node.
 //! Each variant has a stable name ([`Note::name`]) that a scenario can use in `"sees"`.
@@ -27,17 +27,17 @@ use crate::ids::TopicPartition;
 use std::sync::Arc;
 use value::{Fields, Naming};
 
-/// A rule that decided an outcome, with its value.
+/// A release-dependent rule that decided an outcome, with the behaviour that the rule selected.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Decided {
-    /// The name of the rule.
+    /// The name of the release-dependent rule, such as `truncation`.
     pub rule: &'static str,
-    /// The name of the rule's value.
+    /// The name of the behaviour that the release-dependent rule selected.
     pub value: &'static str,
 }
 
 impl Decided {
-    /// Returns the name and the value of `rule`.
+    /// Returns the name of a release-dependent rule and of the behaviour that it selected.
     pub fn by<R: crate::rules::Rule>(rule: R) -> Decided {
         Decided { rule: R::NAME, value: rule.name() }
     }
@@ -46,28 +46,28 @@ impl Decided {
 /// A protocol event that a node reports.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Note {
-    /// A note about one replica of one partition.
+    /// An event of one replica of one partition.
     Replica(TopicPartition, ReplicaNote),
-    /// A note about a broker process.
+    /// An event of a broker process.
     Broker(BrokerNote),
-    /// A note about the ZooKeeper controller.
+    /// An event of the controller of a ZooKeeper cluster.
     Controller(ControllerNote),
-    /// A note about the ZooKeeper server.
+    /// An event of the ZooKeeper server.
     ZooKeeper(ZooKeeperNote),
-    /// A note about the metadata quorum and the KRaft controller.
+    /// An event of the metadata quorum or the KRaft controller.
     Quorum(QuorumNote),
-    /// A group coordinator's note about a consumer group.
+    /// An event that a group coordinator reports about a consumer group.
     Group(Arc<str>, GroupNote),
-    /// A transaction coordinator's note about a transactional id.
+    /// An event that a transaction coordinator reports about a transactional id.
     Transaction(Arc<str>, TransactionNote),
-    /// A note about a producer, a consumer or an admin client.
+    /// An event of a producer, a consumer or an admin client.
     Client(ClientNote),
-    /// A rule decided an outcome that no other note reports.
+    /// A release-dependent rule decided an outcome that no other event reports.
     Ruled(Decided),
 }
 
 impl Note {
-    /// Returns the stable name of the note, such as `Truncated`.
+    /// Returns the stable name of the event, such as `Truncated`.
     #[inline]
     pub fn name(&self) -> &'static str {
         match self {
@@ -83,7 +83,7 @@ impl Note {
         }
     }
 
-    /// Returns the fields of the note. They exclude its subject: the partition, the group or the transactional id.
+    /// Returns the fields of the event. They exclude its subject: the partition, the group or the transactional id.
     pub fn fields(&self, naming: &Naming<'_>) -> Fields {
         match self {
             Note::Replica(_, note) => note.fields(naming),
@@ -98,7 +98,7 @@ impl Note {
         }
     }
 
-    /// Returns the rule that decided the noted event, if any.
+    /// Returns the release-dependent rule that decided this event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             Note::Replica(_, note) => note.decided(),
@@ -110,7 +110,7 @@ impl Note {
     }
 }
 
-/// Declares an enum of notes, with methods that return the name and the fields of each variant.
+/// Declares an enum of reported events, with methods that return the name and the fields of each variant.
 macro_rules! notes {
     ($(#[$doc:meta])* $kind:ident {
         $($(#[$variant_doc:meta])* $variant:ident $({ $($(#[$field_doc:meta])* $field:ident: $type:ty),* $(,)? })?,)*
@@ -120,15 +120,15 @@ macro_rules! notes {
         pub enum $kind { $($(#[$variant_doc])* $variant $({ $($(#[$field_doc])* $field: $type,)* })?,)* }
 
         impl $kind {
-            /// The names of all notes of this kind.
+            /// The names of all events in this enum.
             pub const NAMES: &'static [&'static str] = &[$(stringify!($variant),)*];
 
-            /// Returns the stable name of the note.
+            /// Returns the stable name of the event.
             pub fn name(&self) -> &'static str {
                 match self { $($kind::$variant { .. } => stringify!($variant),)* }
             }
 
-            /// Returns the fields of the note, with their names.
+            /// Returns the fields of the event, with their names.
             #[allow(unused_variables, reason = "some notes have no fields")]
             pub fn fields(&self, naming: &$crate::note::value::Naming<'_>) -> $crate::note::value::Fields {
                 match self {$(

@@ -1,4 +1,4 @@
-//! Notes about the metadata quorum and the decisions of the KRaft controller.
+//! The events that the metadata quorum and the KRaft controller report to the simulator.
 
 use super::{Decided, notes};
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Topic, TopicPartition};
@@ -6,7 +6,7 @@ use crate::metadata::image::{Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, PartitionChangeRecord};
 
 notes! {
-    /// A note about the metadata quorum or the KRaft controller.
+    /// An event that a member of the metadata quorum or the KRaft controller reports to the simulator.
     QuorumNote {
         /// The role, the epoch or the known leader of this quorum member changed.
         BecameMember {
@@ -70,7 +70,7 @@ notes! {
             broker: BrokerId,
             /// Whether the previous incarnation is fenced.
             fenced: bool,
-            /// The rule that decided the rejection.
+            /// The release-dependent rule that made the controller reject the registration.
             decided: Decided,
         },
         /// The controller fences or unfences a broker. A fenced broker cannot lead partitions.
@@ -117,7 +117,7 @@ notes! {
 }
 
 impl QuorumNote {
-    /// Returns the rule that decided the noted event, if any.
+    /// Returns the release-dependent rule that decided this event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             QuorumNote::RegistrationRefused { decided, .. } => Some(*decided),
@@ -125,7 +125,7 @@ impl QuorumNote {
         }
     }
 
-    /// Returns the note for a metadata record that has just been applied, or `None` if the record needs no note.
+    /// Returns the event to report for a metadata record that has just been applied, or `None` if there is none.
     pub fn of(
         record: &MetadataRecord,
         change: &Change,

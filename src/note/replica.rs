@@ -1,4 +1,4 @@
-//! Notes about one replica of one partition.
+//! The events that a broker reports to the simulator about one replica of one partition.
 
 use super::{Decided, notes};
 use crate::error::KafkaError;
@@ -7,7 +7,7 @@ use crate::log::batch::{RecordBatch, RecordSet};
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 
 notes! {
-    /// A note about one replica.
+    /// An event that a broker reports to the simulator about one replica.
     ReplicaNote {
         /// The replica became the leader.
         BecameLeader {
@@ -37,7 +37,7 @@ notes! {
             epoch: LeaderEpoch,
             /// The unchanged leader.
             leader: BrokerId,
-            /// The value of the rule `same-leader`.
+            /// The behaviour that the release-dependent rule `same-leader` selected.
             decided: Decided,
         },
         /// The replica rejected a control request.
@@ -79,7 +79,7 @@ notes! {
             /// The ISR members that the leader did not wait for, because they are not assigned to the partition any
             /// more.
             forgotten: Vec<BrokerId>,
-            /// The value of the rule `leaving-members`, if the ISR has unassigned members.
+            /// The behaviour selected by the rule `leaving-members`, if the ISR has unassigned members.
             decided: Option<Decided>,
         },
         /// The replica's log start offset advanced. The records below it are deleted.
@@ -90,7 +90,7 @@ notes! {
             to: Offset,
             /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
-            /// The value of the rule `deletion-policy`, if the deletion violates the topic's cleanup policy.
+            /// The behaviour selected by the rule `deletion-policy`, if the deletion violates the topic's cleanup policy.
             decided: Option<Decided>,
         },
         /// The leader rejected a DeleteRecords request.
@@ -120,7 +120,7 @@ notes! {
         FetcherEnded {
             /// The leader that the thread fetched from.
             leader: BrokerId,
-            /// The value of the rule `batch-below-start`.
+            /// The behaviour that the release-dependent rule `batch-below-start` selected.
             decided: Decided,
         },
         /// The follower requested the end offset of a leader epoch from its leader (OffsetsForLeaderEpoch).
@@ -147,7 +147,7 @@ notes! {
             to: Offset,
             /// The removed batches, oldest first.
             dropped: Vec<RecordBatch>,
-            /// The rule that decided the truncation: `truncation` or another rule.
+            /// The release-dependent rule that decided the truncation: `truncation` or another rule.
             decided: Decided,
         },
         /// The leader changes its ISR, or proposes a change to the controller.
@@ -156,7 +156,7 @@ notes! {
             from: Vec<BrokerId>,
             /// The proposed ISR.
             to: Vec<BrokerId>,
-            /// The value of the rule `isr-writer`.
+            /// The behaviour that the release-dependent rule `isr-writer` selected.
             decided: Decided,
         },
         /// The ISR lost members.
@@ -172,7 +172,7 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// The value of the rule `isr-admission`.
+            /// The behaviour that the release-dependent rule `isr-admission` selected.
             decided: Decided,
         },
         /// The leader's ISR change was rejected ("Cached zkVersion not equal", INVALID_UPDATE_VERSION,
@@ -214,7 +214,7 @@ notes! {
             replica: BrokerId,
             /// The offset at which the follower's log diverges from the leader's log.
             end_offset: Offset,
-            /// The value of the rule `diverging-fetch`.
+            /// The behaviour that the release-dependent rule `diverging-fetch` selected.
             decided: Decided,
         },
         /// The leader rejected this follower's fetch.
@@ -244,7 +244,7 @@ notes! {
 }
 
 impl ReplicaNote {
-    /// Returns the rule that decided the noted event, if any.
+    /// Returns the release-dependent rule that decided this event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             ReplicaNote::KeptFollowing { decided, .. }

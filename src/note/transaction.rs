@@ -1,11 +1,11 @@
-//! Notes that a transaction coordinator emits about a transactional id.
+//! The events that a transaction coordinator reports to the simulator about a transactional id.
 
 use super::notes;
 use crate::common::TransactionState;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 
 notes! {
-    /// A note about a transactional id.
+    /// An event that a transaction coordinator reports to the simulator about a transactional id.
     TransactionNote {
         /// A state change was committed to the transaction log and took effect.
         StateChanged {

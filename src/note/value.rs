@@ -1,4 +1,5 @@
-//! The fields of a note as generic named values, for code that displays or filters notes without knowing each kind.
+//! The fields of a reported event (a note) as generic named values, for code that displays or filters events without
+//! knowing each kind.
 
 use super::controller::LeadershipReason;
 use crate::command::{ClientError, SendId};
@@ -19,7 +20,7 @@ use crate::note::Decided;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// The value of one field of a note.
+/// The value of one field of an event that a node reports.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Value {
     /// No value, such as no leader or an unknown offset.
@@ -36,19 +37,19 @@ pub enum Value {
     Fields(Fields),
 }
 
-/// Values with their names, in the order in which the note declares them.
+/// Values with their names, in the order in which the reported event declares its fields.
 pub type Fields = Vec<(&'static str, Value)>;
 
 /// The context for naming values: the names of errors and APIs depend on the release, and node names on the simulated
 /// cluster.
 pub struct Naming<'a> {
-    /// The release of the node that emitted the note.
+    /// The release of the node that reported the event.
     pub era: &'a Era,
     /// Returns the name of a node.
     pub node: &'a dyn Fn(NodeId) -> Arc<str>,
 }
 
-/// A type that can be converted to the [`Value`] of a note's field.
+/// A type that can be converted to the [`Value`] of a field of a reported event.
 pub trait AsValue {
     /// Converts this to a [`Value`].
     fn value(&self, naming: &Naming<'_>) -> Value;

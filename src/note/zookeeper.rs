@@ -1,4 +1,4 @@
-//! Notes about the ZooKeeper server.
+//! The events that the ZooKeeper server reports to the simulator.
 
 use super::notes;
 use crate::common::znode::ZnodeData;
@@ -6,7 +6,7 @@ use crate::ids::{NodeId, ZkVersion};
 use crate::messages::zookeeper::{Path, SessionId, WatchKind, ZkError};
 
 notes! {
-    /// A note about the ZooKeeper server.
+    /// An event that the ZooKeeper server reports to the simulator.
     ZooKeeperNote {
         /// A ZooKeeper session was opened.
         SessionOpened {

@@ -79,7 +79,8 @@ pub struct ReplicaManager {
     pub(in crate::broker) fetches: Purgatory<DelayedFetch>,
     pub(in crate::broker) fetch_sessions: FetchSessions,
     pub(in crate::broker) deletes: Purgatory<DelayedDeleteRecords>,
-    /// The results of internal appends, with owner and ticket, that their owners have not taken yet.
+    /// The results of the coordinators' appends that have not been collected yet, each with the component that appended
+    /// and the id of the append.
     pub(in crate::broker) stored: Vec<(Owner, u64, Result<Offset, KafkaError>)>,
     pub(in crate::broker) isr_writes: IsrWrites,
     pub(in crate::broker) alter_partition: AlterPartitionQueue,
@@ -89,9 +90,9 @@ pub struct ReplicaManager {
     pub(in crate::broker) broker_epochs: BTreeMap<BrokerId, BrokerEpoch>,
     /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
     pub(super) read_buffers: Vec<Vec<CheckedPartition>>,
-    /// The number of steps in which any replica has changed.
+    /// The number of inputs to the broker that have changed any replica.
     changes: u64,
-    /// For each replica, the value of `changes` after the last step that changed it.
+    /// For each replica, the value of the count `changes` after the last input that changed that replica.
     changed: PartitionMap<u64>,
     /// Requests that wait for a partition's write lock, in the order of arrival.
     blocked: Vec<(TopicPartition, Blocked)>,
@@ -114,11 +115,11 @@ pub(in crate::broker) enum TimerKey {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ManagerState {
-    /// The manager serves requests.
+    /// The replica manager serves requests.
     Running,
-    /// The disk has failed in this step.
+    /// The disk has failed while the broker handles the current input.
     Failed,
-    /// The manager has stopped permanently, after a disk failure or a shutdown.
+    /// The replica manager has stopped permanently, after a disk failure or a shutdown.
     Halted,
 }
 
@@ -132,7 +133,7 @@ pub(in crate::broker) enum Blocked {
         request: ProduceRequest,
         refused: Vec<(TopicPartition, KafkaError)>,
     },
-    /// `may_propose` is false for a fetch that has already proposed an ISR change.
+    /// A Fetch request that waits for the write lock. `may_propose` is false if it has already proposed an ISR change.
     Fetch {
         fetch: DelayedFetch,
         may_propose: bool,
@@ -166,7 +167,7 @@ pub struct LoadReport {
 }
 
 impl ReplicaManager {
-    /// A manager without replicas.
+    /// Creates a replica manager without replicas.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>) -> ReplicaManager {
         ReplicaManager {
             partitions: PartitionMap::default(),
@@ -223,7 +224,7 @@ impl ReplicaManager {
         Ok(LoadReport { clean: opened.clean, partitions: self.partitions.len() })
     }
 
-    /// Returns a version number for the state of all replicas, or `None` if the current step has changed a replica.
+    /// Returns a version number for the state of all replicas, or `None` if the current input has changed a replica.
     /// While the number is unchanged, so are the replicas. Updates of follower positions do not count as changes.
     pub(in crate::broker) fn version(&self, env: &Env<'_>) -> Option<u64> {
         env.marks.is_empty().then_some(self.changes)
@@ -235,7 +236,7 @@ impl ReplicaManager {
         self.changed.get(tp).is_some_and(|last| *last > since) || env.marks.contains(&tp)
     }
 
-    /// Records which replicas the step has changed. Called at the end of every step.
+    /// Records which replicas have changed. Called after the broker has handled any input.
     pub(in crate::broker) fn end_step(&mut self, env: &Env<'_>) {
         if !env.marks.is_empty() {
             self.changes += 1;
@@ -270,8 +271,8 @@ impl ReplicaManager {
     }
 
     /// Returns the next AlterPartition request (rule `isr-writer`), if changes are queued and no request is in flight.
-    /// Call this after every step that used this manager, while the controller channel is available. The caller must
-    /// send the request and report its result, with a request timeout reported as a disconnect.
+    /// Call this after every input that used the replica manager, while the controller channel is available. The caller
+    /// must send the request and report its result, with a request timeout reported as a disconnect.
     #[inline]
     pub fn take_alter_partition_request(
         &mut self,
@@ -398,14 +399,15 @@ impl ReplicaManager {
         self.run_state = to;
     }
 
-    /// Records a disk failure. The process exits at the end of this step ([`ReplicaManager::exit_if_failed`]).
+    /// Records a disk failure. The process exits after it has handled the current input
+    /// ([`ReplicaManager::exit_if_failed`]).
     pub(in crate::broker) fn fail(&mut self) {
         if self.run_state == ManagerState::Running {
             self.transition(ManagerState::Failed);
         }
     }
 
-    /// Makes the process exit if the disk has failed in this step.
+    /// Makes the process exit if the disk has failed while the broker handled the current input.
     pub(in crate::broker) fn exit_if_failed(&mut self, env: &mut Env<'_>) {
         if self.run_state == ManagerState::Failed {
             self.transition(ManagerState::Halted);

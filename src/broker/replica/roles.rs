@@ -1,8 +1,8 @@
 //! Role changes of a replica: creating it, making it leader or follower, and stopping it (`Partition.makeLeader`,
 //! `Partition.makeFollower`, `ReplicaManager.stopPartitions`).
 //!
-//! The control plane validates epochs before it calls these methods. Some releases and planted mistakes accept a stale
-//! leader epoch, so this module does not assert that epochs increase.
+//! The control plane validates epochs before it calls these methods. Some releases and some deliberately injected bugs
+//! accept a stale leader epoch, so this module does not assert that epochs increase.
 
 use crate::broker::replica::leader::LeaderState;
 use crate::broker::replica::partition::{Partition, PartitionRole};

@@ -1,4 +1,4 @@
-//! A read-only view of a replica for checkers, stories and the auditor.
+//! A read-only view of a replica, from which the simulator checks properties and prints what happened in a run.
 
 use crate::broker::replica::leader::RemoteReplica;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, ZkVersion};
@@ -37,7 +37,7 @@ pub struct ReplicaView<'a> {
     pub zk_version: ZkVersion,
     /// The effective `min.insync.replicas` of the topic.
     pub min_insync_replicas: usize,
-    /// The rule that caused the last truncation of the log in this broker incarnation.
+    /// The release-dependent rule that decided the last truncation of this log since the broker started.
     pub last_cut: Option<Decided>,
     /// The replica's log, with its offsets, batches and leader epochs.
     pub log: &'a PartitionLog,

@@ -72,7 +72,7 @@ fn live_session(era: &Era, test: &mut TestEnv) -> Session {
 }
 
 impl Bench {
-    /// A broker of this release with an empty disk, `replica.lag.time.max.ms` 10 s.
+    /// Creates a broker of this release with an empty disk and a `replica.lag.time.max.ms` of 10 s.
     pub fn new(release: &str) -> Bench {
         Bench::on(release, TestEnv::new())
     }
@@ -90,7 +90,7 @@ impl Bench {
         Bench { era, test, manager, session, writer, topic, requests: 0, unanswered: VecDeque::new() }
     }
 
-    /// The process ends and starts again on the same disk.
+    /// Restarts the broker on the same disk.
     pub fn restart(self) -> Bench {
         let release = self.era.release.to_string();
         Bench::on(&release, TestEnv { disk: self.test.disk, now: self.test.now, ..TestEnv::new() })
@@ -144,13 +144,13 @@ impl Bench {
         self.submit();
     }
 
-    /// Returns the effects since the last call, without notes.
+    /// Returns the broker's actions since the last call, without the events that it only reports to the simulator.
     pub fn effects(&mut self) -> Vec<Effect> {
         let effects = std::mem::take(&mut self.test.effects);
         effects.into_iter().filter(|effect| !matches!(effect, Effect::Note(_))).collect()
     }
 
-    /// Runs `act` and returns the names of the notes that it emits.
+    /// Runs `act` and returns the names of the events ([`crate::note::Note`]) that the broker reports meanwhile.
     pub fn notes(&mut self, act: impl FnOnce(&mut Bench)) -> Vec<&'static str> {
         self.test.effects.clear();
         act(self);
@@ -168,7 +168,7 @@ impl Bench {
         self.send_version(request, version)
     }
 
-    /// Ends the current step, so that later changes belong to a new one.
+    /// Tells the replica manager that the current input is handled, so that later changes count separately.
     fn end_step(&mut self) {
         self.manager.end_step(&self.test.env());
         self.test.marks.clear();

@@ -251,7 +251,7 @@ fn from_3_3_on_only_live_brokers_join_the_isr() {
 #[test]
 fn a_mismatched_response_leaves_the_change_pending() {
     let stale = Err(KafkaError::InvalidUpdateVersion);
-    // Each case: the release, the response, and whether the change stays pending.
+    // Each test case has the release, the controller's response, and whether the ISR change stays pending.
     for (release, answer, pending) in [
         ("2.8.0", stale, true),
         ("2.8.0", Ok((&[1][..], 2, 11)), true),
