@@ -66,20 +66,20 @@ pub struct Arguments {
 /// When to use colours in the output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum When {
-    /// On a terminal, unless NO_COLOR is set.
+    /// Use colours on a terminal, unless NO_COLOR is set.
     Auto,
-    /// Always.
+    /// Always use colours.
     Always,
-    /// Never.
+    /// Never use colours.
     Never,
 }
 
 /// The commands of `trial`.
 #[derive(Subcommand, Debug)]
 pub enum Command {
-    /// List the built-in stories by chapter, or find the stories that answer a question.
+    /// List the built-in example scenarios (stories) by chapter, or find those that answer a question.
     Course(Course),
-    /// Run scenarios: print the story of one release, and check all verdicts.
+    /// Run scenarios: print what happens in one release, and check the expected results (verdicts).
     Run(Run),
     /// Show how a scenario ends in each release, or what changed between releases.
     Eras(Eras),
@@ -89,7 +89,7 @@ pub enum Command {
     Sweep(Sweep),
     /// Find the smallest scenario that has the same failure, with the same cause.
     Shrink(Shrink),
-    /// Explain a failure: what led to it, which rule or step would have prevented it, and when it became likely.
+    /// Explain a failure: what led to it, what would have prevented it, and when it became likely.
     Why(Why),
     /// Replay recordings of real Kafka clusters in the simulator, and compare the results.
     Compare(Compare),
@@ -146,26 +146,27 @@ pub struct Run {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Run every seed from A up to, but not including, B, and print a table instead of a story.
+    /// Run every seed from A up to, but not including, B, and print a table of results instead of one run's story.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// Rules to override.
+    /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Settings to override.
+    /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
     /// Collect broker and client metrics, and print them at the end under their Kafka names.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
-    /// Instead of the story, print where the run spends real time: by node type and message, checks, and network.
+    /// Instead of the run's story, print where the run spends real time: by node type and message, checks, and network.
     #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]
     pub timings: bool,
     /// Write the final contents of every disk into a directory, in the format that `kafka-dump-log.sh` reads. With one
     /// file, only the run whose story is printed is written. With several runs, each gets a subdirectory.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
-    /// The level of detail [default: story]. With `--format json`, this option adds the story to the JSON.
+    /// The level of detail of the run's story [default: story]. With `--format json`, this option adds the story to the
+    /// JSON.
     #[arg(long, value_enum)]
     pub zoom: Option<Zoom>,
     /// The output format: text, or one JSON object per run.
@@ -196,7 +197,8 @@ pub struct Eras {
     /// report, start with a range of releases: `2.8.0..3.9.2`.
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// List the rule changes of every release. With RULE, list only rules whose names contain that text.
+    /// List the changes in behaviour (rules) of every release. With RULE, list only rules whose names contain that
+    /// text.
     #[arg(long, conflicts_with = "files", value_name = "RULE", num_args = 0..=1, default_missing_value = "")]
     pub list: Option<String>,
     /// In an upgrade report, also list changes that rarely matter.
@@ -205,7 +207,7 @@ pub struct Eras {
     /// The output format of an upgrade report: text, or one JSON object per change.
     #[arg(long, default_value = "text")]
     pub format: Format,
-    /// Settings to override.
+    /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
 }
@@ -238,7 +240,7 @@ pub struct Sweep {
     /// Run each value with every seed from A up to, but not including, B.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// Rules to override.
+    /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The output format: a table, one JSON object per value, or an HTML page with bar charts.
@@ -260,7 +262,7 @@ pub enum SweepFormat {
     Html,
 }
 
-/// Shrink a scenario.
+/// Shrink a failing scenario to the smallest one that has the same failure.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial shrink truncation/high-watermark -o what-it-shows.json
@@ -288,7 +290,7 @@ pub struct Shrink {
     pub output: Option<PathBuf>,
 }
 
-/// A scenario that fails.
+/// The arguments that select a failing scenario and one of its failures.
 #[derive(Args, Debug)]
 pub struct Failing {
     /// A scenario that fails, or the arguments of a replay line that `trial explore` printed.
@@ -297,11 +299,11 @@ pub struct Failing {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Rules to override.
+    /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// The failure to work on: a property, or the reason for a permitted loss (`acks=0`, `acks=1`, `unclean-election`,
-    /// `power-loss`). By default, the most severe failure of the run.
+    /// The failure to shrink or explain: a violated property, or the reason for a data loss that Kafka permits
+    /// (`acks=0`, `acks=1`, `unclean-election`, `power-loss`). By default, the most severe failure of the run.
     #[arg(long, value_name = "PROPERTY")]
     pub property: Option<String>,
 }
@@ -320,10 +322,10 @@ pub struct Why {
     /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
-    /// The number of moments in the run from which random continuations are tried.
+    /// The number of points in time from which the run is continued with different random choices.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
-    /// The number of random continuations to try from each moment; 0 skips this analysis.
+    /// The number of random continuations of the run to try from each point in time; 0 skips this analysis.
     #[arg(long, default_value_t = 12, value_name = "N", allow_negative_numbers = true, value_parser = futures)]
     pub futures: u32,
     /// The output format: text, or one JSON object.
@@ -347,7 +349,8 @@ pub struct Compare {
     /// Recording files, or directories of recording files.
     #[arg(required = true, value_name = "RECORDING")]
     pub recordings: Vec<PathBuf>,
-    /// Print the state of the simulated cluster after each step, without comparing it or forcing any race.
+    /// Print the state of the simulated cluster after each step, without comparing it or forcing the outcome of any
+    /// race.
     #[arg(long)]
     pub show: bool,
 }
@@ -380,7 +383,7 @@ pub struct Explore {
     /// The number of parallel trials.
     #[command(flatten)]
     pub workers: Workers,
-    /// Rules to override.
+    /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// Count a trial as failing only if it violates this property. May be given several times.
@@ -389,10 +392,11 @@ pub struct Explore {
     /// Use the brokers, topics, settings and clients of this scenario file. By default the cluster is random.
     #[arg(long, value_name = "FILE")]
     pub cluster: Option<String>,
-    /// Settings to override.
+    /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Also print which rules, events, faults and partition changes the trials covered, and which never occurred.
+    /// Also print which release rules, events, faults and partition changes the trials covered, and which never
+    /// occurred.
     #[arg(long)]
     pub coverage: bool,
     /// The directory for the scenario files of failing trials.
@@ -427,23 +431,24 @@ pub struct Replay {
     /// The arguments of a replay line that `trial explore` printed, or a scenario file.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
-    /// Run the same plan with this seed. (Changing `seed=` in a replay line generates a different plan.)
+    /// Run the same generated scenario with this seed. (Changing `seed=` in a replay line generates a different
+    /// scenario.)
     #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
     pub seed: Option<u64>,
-    /// Print the story up to this event number. By default it ends at the first violation.
+    /// Print the run's story up to this event number. By default the story ends at the first violation.
     #[arg(long, value_name = "EVENT", allow_negative_numbers = true, value_parser = event)]
     pub until: Option<u64>,
-    /// Print only the last N lines of the story.
+    /// Print only the last N lines of the run's story.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
     pub last: Option<usize>,
-    /// End the story at the first violation of this property. May be given several times. A replay line already names
-    /// its property.
+    /// End the run's story at the first violation of this property. May be given several times. A replay line already
+    /// names its property.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
-    /// The level of detail.
+    /// The level of detail of the run's story.
     #[arg(long, default_value = "story", value_enum)]
     pub zoom: Zoom,
-    /// Write the contents of every disk at the end of the story into a directory, in Kafka's file format.
+    /// Write the contents of every disk, as of the end of the printed story, into a directory in Kafka's file format.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
 }
@@ -472,16 +477,18 @@ pub struct Museum {
     /// Run this many more trials of each release, cycling through all profiles and base seeds.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// Replace stale counts even if the new run has fewer trials.
+    /// Replace stale trial counts (from a version of Trial that generates different scenarios) even if the new run has
+    /// fewer trials.
     #[arg(long, requires = "trials")]
     pub anew: bool,
-    /// Run trials only for this release, or for the newest release with the same rules. May be given several times.
+    /// Run trials only for this release, or for the newest release that behaves the same. May be given several times.
     #[arg(long, value_name = "RELEASE", conflicts_with = "planted")]
     pub era: Vec<String>,
     /// Run trials only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
     pub wing: Option<Wing>,
-    /// Search for the bugs planted in Trial's own rules instead, in the newest release, until each is found.
+    /// Test the search itself: look for bugs that are deliberately planted in the newest simulated release, until each
+    /// is found.
     #[arg(long)]
     pub planted: bool,
     /// Shrink one trial of each bug that has no shrunk scenario yet, with this time limit for each.

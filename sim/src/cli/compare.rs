@@ -56,7 +56,7 @@ fn report_unreadable(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
     last
 }
 
-/// The number of recordings with each result.
+/// The number of recordings of real clusters, by the result of comparing them with the simulator.
 #[derive(Default)]
 struct Count {
     equal: usize,

@@ -1,4 +1,4 @@
-//! `trial course`: lists the built-in stories by chapter, or finds the stories that answer a question.
+//! `trial course`: lists the built-in example scenarios (stories) by chapter, or finds those that answer a question.
 
 use super::Outcome;
 use super::args::Format;
@@ -11,7 +11,7 @@ use crate::trace::layout::{PAGE, table, wrapped};
 use clap::Args;
 use std::path::Path;
 
-/// List or search the built-in stories.
+/// List or search the built-in example scenarios (stories).
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial course                              list the lessons by chapter, and five to start with
@@ -67,14 +67,14 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Formats a table with the name and title of each story.
+/// Formats a table with the name and title of each built-in scenario.
 fn rows<'a>(stories: impl Iterator<Item = &'a Story>) -> String {
     let rows: Vec<Vec<String>> =
         stories.map(|story| vec![format!("  {}", story.name), story.title.clone()]).collect();
     table(&rows, &[1])
 }
 
-/// Formats the stories grouped by chapter.
+/// Formats the list of built-in scenarios, grouped by chapter.
 fn chapters(stories: &[&Story]) -> String {
     let mut text = String::new();
     for chapter in stories.chunk_by(|one, next| one.chapter() == next.chapter()) {
@@ -87,7 +87,7 @@ fn chapters(stories: &[&Story]) -> String {
     text
 }
 
-/// Formats search results: the name, title and lesson of each story.
+/// Formats search results: the name, title and one-sentence lesson of each built-in scenario.
 fn answers(stories: &[&Story]) -> String {
     let mut text = String::new();
     for story in stories {

@@ -17,7 +17,7 @@ use std::path::{Component, Path, PathBuf};
 /// The name of the file that lists the files that a run wrote.
 const LIST: &str = ".trial-disks";
 
-/// The destination of `--disks`.
+/// The directory into which `--disks` writes the simulated disks.
 pub struct Disks {
     folder: PathBuf,
     /// Whether each run has a folder of its own.

@@ -1,5 +1,5 @@
-//! `trial eras`: the result of one scenario in each release, the matrix of many scenarios, and the list of rule
-//! changes.
+//! `trial eras`: the result of one scenario in each release, a table of the results of many scenarios, and the list of
+//! changes in release-dependent rules.
 
 use super::args::{Eras, Format};
 use super::out::Out;
@@ -86,7 +86,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     out.text(&table);
     let mut total = Outcome::AsExpected;
     for result in &results {
-        // The file's verdicts do not apply to a run with `--set`.
+        // The expected results (`verdicts`) in the scenario file do not apply to a run with `--set`.
         let demanded = ready.verdict(&result.era).filter(|_| ready.set.is_empty());
         let is = outcome(demanded, result);
         total = total.max(is);
@@ -98,7 +98,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(total)
 }
 
-/// Runs many scenarios, and prints the verdicts of each scenario with the releases that produce them.
+/// Runs many scenarios, and prints the distinct results of each scenario with the releases that produce them.
 fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outcome, Problem> {
     let directory = match &arguments.files[..] {
         // A single argument that yields many scenarios is a directory.
@@ -128,7 +128,7 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
                 None => Cell::Came(result.verdict.clone()),
             };
             let demanded = ready.verdict(&result.era);
-            // The file's verdicts do not apply to a run with `--set`.
+            // The expected results (`verdicts`) in the scenario file do not apply to a run with `--set`.
             let is = if ready.set.is_empty() { outcome(demanded, &result) } else { Outcome::AsExpected };
             Ok((cell, is))
         },
@@ -158,8 +158,8 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
     Ok(if differing.is_empty() { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Lists, by release, the changes of all rules whose names contain `wanted`: old value, new value, and KIP or KAFKA
-/// number. A rule's plain name follows its original name in parentheses.
+/// Lists, by release, the changes of all release-dependent rules whose names contain `wanted`: old value, new value,
+/// and KIP or KAFKA number. If a rule has a second, plainer name, that name follows in parentheses.
 fn rule_changes(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(

@@ -146,9 +146,10 @@ fn run_trials(
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, arguments.format == Format::Text)
         {
-            // Print the replay line first: it reproduces the trial even if the file cannot be written.
+            // Print the `trial replay` command first: it reproduces the trial even if the scenario file cannot be
+            // written.
             bar.suspend(|| out.line(&line));
-            // A search may have thousands of parts, so each part writes only its shortest plans.
+            // A search may be split into thousands of parts, so each part writes only its shortest failing scenarios.
             if alike < FILES_OF_A_KIND && arguments.part.is_none() {
                 files.keep(&outcome);
             }
@@ -172,7 +173,7 @@ fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
 /// Writes the scenario files of failing trials. A write error is recorded and does not stop the search.
 struct Files {
     found: Found,
-    /// The trials with the shortest plans so far. They are written when the search ends.
+    /// The failing trials with the shortest generated scenarios so far. They are written to files when the search ends.
     shortest: Vec<trial::Outcome>,
     /// The errors of files that could not be written, by seed.
     refused: BTreeMap<u64, Problem>,
@@ -183,7 +184,7 @@ impl Files {
         Ok(Files { found: Found::open(directory)?, shortest: Vec::new(), refused: BTreeMap::new() })
     }
 
-    /// Writes a failing trial, and returns the name of its file.
+    /// Writes the scenario file of a failing trial, and returns the file's name.
     fn keep(&mut self, outcome: &trial::Outcome) -> Option<String> {
         match self.found.keep(outcome, outcome.failure.as_ref()?) {
             Ok(path) => Some(path.file_name()?.to_string_lossy().into_owned()),
@@ -194,7 +195,8 @@ impl Files {
         }
     }
 
-    /// Writes the shortest plans. Returns the first write error of the search, with the number of other write errors.
+    /// Writes the shortest failing scenarios to files. Returns the first write error of the search, with the number of
+    /// other write errors.
     fn close(mut self, summary: &mut Summary) -> Option<Problem> {
         let shortest = std::mem::take(&mut self.shortest);
         for plan in summary.shortest.values_mut() {

@@ -1,6 +1,7 @@
 //! The templates of `trial new`: a cluster and a common incident.
 //!
-//! A template has no verdicts. The generated scenario is run, and the results become its verdicts.
+//! A template has no expected results (`verdicts`). The generated scenario is run, and its actual results are written
+//! into the file as the expected ones.
 
 use crate::scenario::file::{Batches, Scenario, Verdict};
 use crate::scenario::parse::parse;
@@ -13,7 +14,7 @@ use crate::scenario::write::write;
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
-/// The releases for which a new scenario gets verdicts.
+/// The releases for which a new scenario file gets expected results (`verdicts`).
 const ERAS: [&str; 2] = ["4.4", "3.9"];
 
 /// The incident that a new scenario simulates.
@@ -37,7 +38,7 @@ pub enum Incident {
     ConsumerKilled,
 }
 
-/// Returns the text of a new scenario file, with the verdicts that its runs produce.
+/// Returns the text of a new scenario file. Its expected results (`verdicts`) are the results of running it.
 ///
 /// # Errors
 /// If the scenario cannot be run.
@@ -65,13 +66,13 @@ pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Pr
     Ok(write(&scenario))
 }
 
-/// Removes the number of lost batches from a verdict. That number depends on timing; the loss itself does not.
+/// Removes the number of lost batches from an expected result. That number depends on timing; the loss itself does not.
 fn counted(verdict: Verdict) -> Verdict {
     let some = |name: String| if Batches::parse(&name).is_some() { "batches".to_owned() } else { name };
     Verdict { loses: verdict.loses.into_iter().map(some).collect(), ..verdict }
 }
 
-/// The template that follows one record through a leader failure.
+/// Returns the scenario template that follows one record through a leader failure.
 fn leader_killed(brokers: u32) -> Value {
     json!({
         "title": "An acknowledged record survives the failure of its leader",
@@ -100,7 +101,7 @@ fn leader_killed(brokers: u32) -> Value {
     })
 }
 
-/// The template for an incident during steady traffic.
+/// Returns the scenario template for an incident during steady traffic.
 fn with_traffic(incident: Incident, brokers: u32) -> Value {
     let all: Vec<String> = (0..brokers).map(|id| format!("broker-{id}")).collect();
     let (first, others) = all.split_first().expect("there are brokers");
@@ -170,7 +171,8 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
     if is_of_controller {
         cluster["controllers"] = json!("combined");
     }
-    // The power failure has no consumer group: a group that had read the lost records would add violations of its own.
+    // The power failure template has no consumer group: a group that had read the lost records would cause further
+    // violations.
     if !is_outage {
         cluster["settings"] = json!({ "offsets.topic.num.partitions": 1 });
         cluster["consumers"] = json!({

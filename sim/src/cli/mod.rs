@@ -1,9 +1,9 @@
 //! The command line.
 //!
-//! Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad input or output cannot be written,
-//! 130 stopped by Ctrl-C before any failure. All output goes through `out`, which uses colours only on a terminal and
-//! tolerates a closed pipe. Runs execute in `jobs`, on worker threads, each trial in its own host. Real clocks and
-//! progress bars stay outside the simulation.
+//! Exit codes: 0 as expected, 1 a result differs from the expected one or a property is violated, 2 bad input or output
+//! cannot be written, 130 stopped by Ctrl-C before any failure. All output goes through `out`, which uses colours only
+//! on a terminal and tolerates a closed pipe. Runs execute in `jobs`, on worker threads, each trial in its own host.
+//! Real clocks and progress bars stay outside the simulation.
 
 mod args;
 mod compare;
@@ -47,7 +47,7 @@ enum Outcome {
     AsExpected,
     /// Ctrl-C stopped the command before any run failed.
     Interrupted,
-    /// A verdict differs, or a property is violated.
+    /// A run's result differs from the expected one, or a property is violated.
     Differs,
 }
 
@@ -112,7 +112,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Returns the most detailed zoom level that a command will print.
+/// Returns the highest level of detail at which a command will print the story of a run.
 fn max_zoom(command: &Command) -> Zoom {
     match command {
         Command::Run(run) => run.zoom.unwrap_or(Zoom::Story),

@@ -28,9 +28,10 @@ use std::time::Duration;
 
 /// The results file is saved at least this often.
 const SAVE: Duration = Duration::from_secs(20);
-/// The maximum number of trials of one bug to shrink. Another trial is tried if shrinking ends at a different cause.
+/// The maximum number of failing trials of one bug to shrink. Another trial is tried if the shrunk scenario fails
+/// because of a different bug.
 const ATTEMPTS: usize = 3;
-/// The maximum number of candidates that the shrinker tries.
+/// The maximum number of candidate scenarios that the shrinker tries.
 const TRIES: u64 = 100_000;
 
 /// Runs `trial museum`.
@@ -70,13 +71,14 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
             return Err(Problem::new(format!("the category `{wing}` does not cover release {release}"))
                 .help(format!("expected a release from {} to {}", all[0], wing.newest())));
         }
-        // Only an existing file needs this check: a new file with fewer trials does not replace the built-in results.
+        // Only an existing results file can lose trial counts: a new file with fewer trials does not replace the
+        // built-in results.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             session.check_no_trials_are_lost(&book, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
-            // Trials cannot be rerun for a release that the category does not search. Remove such counts only if this
-            // call covers the release.
+            // Remove the stored trial counts of releases that their bug category does not search, because those trials
+            // cannot be rerun. Do so only for the categories and releases that this command selects.
             book.rungs.retain(|rung| {
                 let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
                 let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
@@ -110,7 +112,8 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     if session.stopped() {
         out.error(&format!("{}\n", interrupt::message(session.done, None)));
     }
-    // Planted bugs that were not found affect the exit code only with `--planted`. The table always lists them.
+    // Deliberately planted bugs that the search did not find affect the exit code only with `--planted`. The table
+    // always lists them.
     let is_bad = book.rungs.iter().any(|rung| rung.unattributed > 0)
         || arguments.planted && book.planted.iter().any(|mutation| mutation.found.is_none());
     Ok(match session.stopped() {
@@ -136,7 +139,8 @@ impl Session<'_> {
         self.fingerprints.entry((wing, release)).or_insert_with(|| fingerprint(wing, release)).clone()
     }
 
-    /// Saves the counts so far. A pipe or a device cannot be rewritten, so it gets only the final counts.
+    /// Saves the trial counts so far to the results file. A pipe or a device cannot be rewritten, so it gets only the
+    /// final counts.
     fn save(&self, book: &ResultsFile) -> Result<(), Problem> {
         if is_stream(self.file) { Ok(()) } else { book.write(self.file) }
     }
@@ -145,8 +149,8 @@ impl Session<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Checks that stale counts would be replaced by at least as many trials. A user who adds trials to a file does not
-    /// expect it to have fewer afterwards.
+    /// Checks that stale trial counts in the results file would be replaced by at least as many trials. A user who adds
+    /// trials to a file does not expect it to have fewer afterwards.
     ///
     /// # Errors
     /// If the stale counts have more trials, and `--anew` is not given.
@@ -238,7 +242,7 @@ impl Session<'_> {
         self.save(book)
     }
 
-    /// Shrinks one trial of each bug that was found and has no shrunk scenario yet.
+    /// Shrinks one failing trial of each bug that was found and has no shrunk scenario yet.
     fn shrink(
         &mut self,
         book: &mut ResultsFile,
@@ -306,7 +310,7 @@ impl Session<'_> {
         })
     }
 
-    /// Runs trials of each planted bug until one trial finds it, up to `trials` trials each.
+    /// Searches for each deliberately planted bug until one trial finds it, with up to `trials` trials for each bug.
     fn plant(&mut self, book: &mut ResultsFile, trials: usize) -> Result<(), Problem> {
         let asked = self.arguments.wing;
         for planted in mutations().into_iter().filter(|planted| asked.is_none_or(|wing| wing == planted.wing))

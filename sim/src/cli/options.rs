@@ -25,10 +25,11 @@ pub struct Which {
     pub seed: Option<u64>,
 }
 
-/// The option that overrides rules of the release.
+/// The option that overrides release-dependent rules of behaviour.
 #[derive(Args, Debug)]
 pub struct Overrides {
-    /// Override one rule of the release. `trial eras --list` lists the rules. May be given several times.
+    /// Override one release-dependent rule of behaviour. `trial eras --list` lists the rules. May be given several
+    /// times.
     #[arg(
         long,
         value_name = "NAME=VALUE",
@@ -38,11 +39,11 @@ pub struct Overrides {
     pub rule: Vec<(String, String)>,
 }
 
-/// The option that overrides settings of the scenario file or plan.
+/// The option that overrides Kafka settings of a scenario file or a generated scenario.
 #[derive(Args, Debug)]
 pub struct Settings {
     /// Override a Kafka setting for every topic, broker or client that has it, or only for the one named in the prefix.
-    /// May be given several times. The file's verdicts are then shown, but not checked.
+    /// May be given several times. The file's expected results (verdicts) are then shown, but not checked.
     #[arg(long, value_name = "[TARGET.]SETTING=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 }
@@ -154,7 +155,7 @@ fn releases() -> &'static [String] {
     KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
 }
 
-/// Returns `NAME=VALUE` for every value of every rule, under each name of the rule.
+/// Returns `NAME=VALUE` for every value of every release-dependent rule, under each name of the rule.
 fn rules() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     let all = || {

@@ -78,8 +78,8 @@ impl Out {
         lines.iter().for_each(|line| self.error(&format!("{line}\n")));
     }
 
-    /// Writes the notes of a scenario to standard error: what has no effect, and which values Trial chose for the
-    /// author.
+    /// Writes the validation notes of a scenario to standard error: which parts of the file have no effect, and which
+    /// values Trial chose for the author.
     pub fn notes(&self, ready: &ValidScenario) {
         ready
             .notes()

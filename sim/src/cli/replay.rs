@@ -1,5 +1,6 @@
-//! `trial replay`: reruns a trial from its replay line or file, with the same hash and the same violation, and prints
-//! the events before the violation. If the failure does not occur, `reproduce` reports that and tries other seeds.
+//! `trial replay`: reruns a trial from its scenario file or from the line that `trial explore` printed, with the same
+//! hash and the same violation, and prints the events before the violation. If the failure does not occur, `reproduce`
+//! reports that and tries other seeds.
 
 use super::Outcome;
 use super::args::Replay;
@@ -20,7 +21,7 @@ use crate::trace::Zoom;
 use crate::world::World;
 use std::path::Path;
 
-/// The number of story lines printed without `--last`.
+/// The number of lines of the run's story that are printed if `--last` is not given.
 const LAST: usize = 60;
 
 /// Runs `trial replay`.
@@ -105,18 +106,20 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
 }
 
-/// Returns the realised plan of a replay line (the steps that actually ran), and the hash that running it must give.
+/// Generates and runs the scenario that a `trial replay` line names. Returns a scenario with the steps that actually
+/// ran, and the hash that running it must give.
 pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem> {
     let (drawn, ready) = asked.plan_of_its_time();
     asked.check_plan(plan::hash(&drawn.scenario))?;
     let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
-    // A plan that exhausted its budget has no expected hash: the realised plan has no budget and runs longer.
+    // If the generated scenario exhausted its budget, there is no hash to expect: the returned scenario has no budget,
+    // and runs longer.
     let expected = result.unmet.is_none().then_some(result.hash);
     let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
     Ok((ValidScenario::of(realised, &name)?, expected))
 }
 
-/// Prints the last lines of a story, or the whole story if it is short enough.
+/// Prints the last lines of a run's story, or the whole story if it is short enough.
 fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
     let lines: Vec<&str> = story.lines().collect();
     let most = match arguments.zoom {

@@ -1,4 +1,5 @@
-//! Whether `trial replay` reproduces the failure that a line or a file records, and if not, which other seeds do.
+//! Checks whether `trial replay` reproduces the failure that a replay line or a scenario file names, and if not, finds
+//! other seeds that do.
 //!
 //! A failure depends on exact timing, so a version that models Kafka more closely may lose it for one seed
 //! although the bug is still there.
@@ -16,20 +17,20 @@ use crate::trace::layout::{PAGE, wrapped};
 use crate::world::World;
 use std::collections::BTreeMap;
 
-/// The seeds from 1 to this number are tried.
+/// If a failure is not reproduced, the seeds from 1 to this number are tried.
 const SEEDS: usize = 100;
-/// The search ends when this many seeds fail.
+/// The search for other failing seeds ends when this many seeds fail.
 const ENOUGH: usize = 5;
 
-/// The failure that a line or a file records.
+/// The failure that `trial replay` is expected to reproduce, according to its arguments or its scenario file.
 pub struct Recorded {
-    /// The properties that were violated. Empty for a line that does not name them: then any failure counts.
+    /// The properties that were violated. Empty if the replay line does not name them: then any failure counts.
     properties: Vec<String>,
 }
 
 impl Recorded {
-    /// Trial prints a line with `plan=` or `fails=` only for a trial that fails. A line without them records
-    /// no failure.
+    /// Returns the failure that a replay line names, or `None` if the line has neither `plan=` nor `fails=`. Trial
+    /// prints those arguments only for a trial that fails.
     pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
         match line::recorded_failure(words) {
             Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
@@ -37,13 +38,13 @@ impl Recorded {
         }
     }
 
-    /// A file records the violations in the verdict of the release that is replayed.
+    /// Returns the failure that a scenario file expects: the violations in its `verdicts` for the replayed release.
     pub fn of_file(ready: &ValidScenario) -> Option<Recorded> {
         let properties = ready.verdict(first_era(ready))?.violates.clone();
         (!properties.is_empty()).then_some(Recorded { properties })
     }
 
-    /// Returns the recorded failures that also occur in `result`.
+    /// Returns the expected failures that also occur in `result`.
     fn found_in(&self, result: &RunResult) -> Vec<String> {
         let mut found = result.verdict.violates.clone();
         if found.is_empty() && result.audit.lost().any(|(_, declared)| declared.is_none()) {
@@ -56,7 +57,7 @@ impl Recorded {
         found
     }
 
-    /// If the run has none of the recorded failures, reports that, lists other seeds that have one, and returns true.
+    /// If the run has none of the expected failures, reports that, lists other seeds that have one, and returns true.
     /// `what` is the replay line or file name from the command line.
     pub fn report_if_lost(
         &self,
@@ -95,7 +96,8 @@ impl Recorded {
         true
     }
 
-    /// Runs the plan with other seeds. Returns the last seed that was tried, and the failing seeds of each property.
+    /// Runs the scenario with other seeds. Returns the last seed that was tried, and the failing seeds of each
+    /// property.
     fn other_seeds(&self, ready: &ValidScenario) -> (u64, BTreeMap<String, Vec<u64>>) {
         let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
         let (mut tried, mut count) = (0, 0);
@@ -113,8 +115,8 @@ impl Recorded {
     }
 }
 
-/// Runs a plan with another seed, skipping steps that cannot be carried out then. Returns the result and the
-/// steps that ran.
+/// Runs a scenario with another seed, skipping steps that cannot be carried out with that seed. Returns the result and
+/// the steps that ran.
 pub fn with_seed(ready: &ValidScenario, seed: u64) -> Result<(RunResult, Scenario), Problem> {
     let plan = ready.scenario();
     let plan = Scenario { seed: Some(seed), phases: plan.phases_from(seed), ..plan.clone() };

@@ -1,5 +1,5 @@
-//! `trial run`: prints the story of one file and checks its verdicts, or checks many files and prints a summary of
-//! each.
+//! `trial run`: runs one scenario file, prints the story of the run and checks the expected results (`verdicts`); or
+//! checks many files and prints a summary of each.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -102,7 +102,8 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns the releases to check: the one of `--era`; with `--rule`, only the story's release; otherwise all.
+/// Returns the releases to check: the release given with `--era`; with `--rule`, only the release whose run is printed;
+/// otherwise all releases of the scenario.
 pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     match &ready.asked {
         Some(era) => vec![era],
@@ -111,7 +112,7 @@ pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     }
 }
 
-/// Returns the verdict that a run must match, or `None` if the user overrode a rule or a setting.
+/// Returns the expected result that a run must match, or `None` if the user overrode a release rule or a setting.
 pub fn demanded<'a>(arguments: &Run, ready: &'a ValidScenario, era: &Era) -> Option<&'a Verdict> {
     if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
         ready.verdict(era)
@@ -144,7 +145,7 @@ pub fn identity(ready: &ValidScenario, era: &Era, seed: u64) -> String {
     format!("trial {version}  {}{hash}  era {era}  seed {seed}", source.name)
 }
 
-/// Runs one file: prints the story of one release, and a line for each verdict.
+/// Runs one scenario file: prints the story of the run in one release, and a line with the result in each release.
 fn story(
     arguments: &Run,
     ready: &ValidScenario,
@@ -167,7 +168,7 @@ fn story(
     out.line(&identity(ready, era, seed));
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
-    // An unmet condition has already been printed, as the verdict of the story.
+    // An unmet condition has already been printed, as the result at the end of the run's story.
     let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
     let written = if wanted.is_some() { "as written" } else { "as in the file" };
@@ -242,7 +243,7 @@ fn report_abort(arguments: &Run, ready: &ValidScenario, aborted: Aborted, out: &
     Problem::from(Box::new(aborted))
 }
 
-/// Returns lines that describe how a run differs from its verdict, or why it did not reach one.
+/// Returns lines that describe how a run differs from its expected result, or why the run did not complete.
 pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     match demanded.is_some() || result.unmet.is_some() {
         true => differences(demanded, result),
@@ -250,7 +251,7 @@ pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<S
     }
 }
 
-/// The label of a run that matches the file's verdict.
+/// The label of a run that matches the expected result in the scenario file.
 const AS_WRITTEN: &str = "as written";
 
 fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
@@ -267,13 +268,15 @@ fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunRe
     vec![result.era.to_string(), report::in_full(result), as_written + &steps_without_effect(result)]
 }
 
-/// Lists the steps that had no effect in this release but have one in another release. The verdict does not cover them.
+/// Lists the scenario steps that had no effect in this release but have one in another release. The run's `Verdict`
+/// does not report such steps.
 fn steps_without_effect(result: &RunResult) -> String {
     let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
     if what.is_empty() { String::new() } else { format!(", but {}", what.join(", ")) }
 }
 
-/// Checks every verdict without printing stories. Used for many files, and for JSON output.
+/// Checks the expected result of every run, without printing the runs' stories. Used for many files, and for JSON
+/// output.
 fn list(
     arguments: &Run,
     all: &[ValidScenario],

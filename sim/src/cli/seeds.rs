@@ -1,5 +1,6 @@
-//! `trial run --seeds A..B`: runs every release with every seed. Prints a line for each run that differs, a table of
-//! all verdicts, and a table of client figures with their minimum, median and maximum and the seed of the worst value.
+//! `trial run --seeds A..B`: runs every release with every seed. Prints a line for each run that differs from its
+//! expected result, a table of all results, and a table of client statistics with their minimum, median and maximum and
+//! the seed of the worst value.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -16,10 +17,10 @@ use crate::trace::layout::{PAGE, table, wrapped};
 use kafka::era::Era;
 use std::collections::BTreeSet;
 
-/// A range of seeds, without its end.
+/// A range of seeds that excludes its upper bound.
 type Seeds = std::ops::Range<u64>;
 
-/// The data that the tables need from one run.
+/// The data from one run that the summary tables of `--seeds` need.
 struct Summary {
     outcome: Outcome,
     verdict: String,
@@ -37,7 +38,7 @@ struct Count {
     hashes: BTreeSet<u64>,
     events: u64,
     differing: u64,
-    /// The seed and the client figures of each run.
+    /// The seed and the client statistics of each run.
     figures: Vec<(u64, Vec<(&'static str, u64)>)>,
     has_readers: bool,
 }
@@ -154,7 +155,7 @@ fn one_era(
 }
 
 impl Count {
-    /// Returns a row with the minimum, median and maximum of each figure that is not always zero.
+    /// Returns a row with the minimum, median and maximum of each client statistic that is not always zero.
     fn ranges(&self, era: &Era) -> Vec<Vec<String>> {
         let names =
             self.figures.first().map_or(Vec::new(), |(_, run)| run.iter().map(|(name, _)| *name).collect());

@@ -81,8 +81,8 @@ impl Failing {
     }
 }
 
-/// Reads the failing case from a file or a replay line. Returns the case, the failure that the user selected (if any),
-/// and the number of steps.
+/// Reads the failing run (scenario, release and seed) from a file or a replay line. Returns that run, the failure that
+/// the user selected (if any), and the number of steps.
 pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
     let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;

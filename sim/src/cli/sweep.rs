@@ -74,7 +74,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Prints the notes, header line and title above the table.
+/// Prints the scenario's validation notes, the header line and the title above the table of results.
 fn heading(first: &ValidScenario, identity: &str, out: &mut Out) {
     out.notes(first);
     out.line(identity);
@@ -82,7 +82,7 @@ fn heading(first: &ValidScenario, identity: &str, out: &mut Out) {
     out.line("");
 }
 
-/// Runs each value with every seed, and prints the range of the results.
+/// Runs each value of the swept setting with every seed, and prints the range of the results.
 fn from_seeds(
     arguments: &Sweep,
     all: &[ValidScenario],

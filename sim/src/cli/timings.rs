@@ -20,11 +20,11 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A run is repeated until this much real time has passed.
+/// A run is repeated until this much real time has passed, so that the profile has enough samples.
 const AT_LEAST: Duration = Duration::from_secs(1);
 /// The sampling interval.
 const EVERY: Duration = Duration::from_micros(200);
-/// The number of rows in the table. One more row sums up the remaining activities.
+/// The number of rows in the table of timings. One more row sums up the remaining activities.
 const ROWS: usize = 16;
 
 struct Timings {

@@ -43,7 +43,8 @@ pub fn releases(arguments: &[PathBuf]) -> Option<Result<(Release, Release), Prob
         .help(format!("write two releases with two dots between them, as in `{from}..{to}`"))))
 }
 
-/// The releases in an argument that consists of releases, separators and the words `latest` or `newest`.
+/// Returns the release numbers in a command-line argument, or `None` if the argument has anything other than release
+/// numbers, separators and the words `latest` or `newest`.
 fn release_names(argument: &str) -> Option<Vec<&str>> {
     let words = argument.split("..").flat_map(|part| part.split(['-', ':', ',', '=', '>', ' ']));
     let words =
@@ -85,7 +86,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.warnings(&ready.warnings());
     let both = [before, after];
     let found = jobs::with_spinner("finding the deciding rules", || decisive::differences(&ready, &both));
-    // Even if the verdicts are equal, the client figures may differ.
+    // Even if both releases have the same violations and losses, the client statistics may differ.
     let events = both[0].events.max(both[1].events);
     let of_clients = || {
         jobs::with_spinner("finding the rules that affect clients", || {

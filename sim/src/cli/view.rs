@@ -35,17 +35,17 @@ The page is a single file that opens from disk and loads nothing else. Its URL i
 can send a link to that moment to a colleague who has the file.
 Exit codes: 0 the output is written (even if the run has violations), 2 bad input or a file cannot be written.")]
 pub struct View {
-    /// A scenario file, the name of a built-in story, a recording, or the arguments of a replay line from `trial
-    /// explore`.
+    /// A scenario file, the name of a built-in story, a recording of a real cluster, or the arguments of a replay line
+    /// from `trial explore`.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Rules to override.
+    /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Settings to override.
+    /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
     /// Show a second run next to the first, with another release (`2.8.1`) or another setting
@@ -66,7 +66,7 @@ pub struct View {
 pub enum Format {
     /// An interactive HTML page.
     Html,
-    /// The JSON data that the page reads.
+    /// The JSON data that the HTML page reads.
     Trace,
     /// A trace for <https://ui.perfetto.dev>.
     Perfetto,
@@ -103,7 +103,7 @@ impl Format {
     }
 }
 
-/// JSON on one line, with control characters and bidirectional overrides as escapes.
+/// Formats JSON on one line, with control characters and bidirectional overrides escaped.
 fn json_line(data: &serde_json::Value) -> String {
     format!("{}\n", harmless(&data.to_string()))
 }
@@ -218,7 +218,7 @@ pub fn may_write(place: &Path, begins: &str) -> Result<(), Problem> {
     }
 }
 
-/// Parses the source as a recording. Returns `None` if it is not a recording.
+/// Parses the source as a recording of a real cluster. Returns `None` if it is another kind of file.
 fn recording(source: &Arc<Source>) -> Result<Option<Recording>, Problem> {
     let value: serde_json::Value = serde_json::from_str(&source.text).unwrap_or_default();
     match value.get("kafka").is_some() && value.get("cluster").is_none() {

@@ -1,4 +1,4 @@
-//! `trial why`: explains what led to a failure, what would have prevented it, and when it was decided.
+//! `trial why`: explains what led to a failure, what would have prevented it, and when it became likely.
 
 use super::Outcome;
 use super::args::{Format, Why as Arguments};

@@ -1,4 +1,4 @@
-//! The audit at the end of a story: the final state of every record.
+//! The audit that is printed at the end of a run's story: the final state of every produced record.
 
 use super::layout::wrapped;
 use super::paint::Paint;

@@ -1,4 +1,5 @@
-//! Story lines for clients: their notes, and the results that they deliver to their applications.
+//! The lines that a run's printed story has for clients: their diagnostic notes, and the results that they deliver to
+//! their applications.
 
 use super::layout::few;
 use super::lines::{Scene, Wording, epoch_of, listed, plain, story_line};
@@ -9,7 +10,7 @@ use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
 
-/// Returns the story line for a client's note, or `None` if the line is too detailed for the recorded zoom level.
+/// Returns the printed line for a client's diagnostic note, or `None` if the line exceeds the recorded level of detail.
 pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match note {
         ClientNote::MetadataRefreshed { changes, broker } if changes.is_empty() => {
@@ -18,7 +19,8 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             plain(Zoom::Messages, format!("refreshes its metadata from {broker}: no change"))
         }
         ClientNote::MetadataRefreshed { changes, broker } => {
-            // Metadata that a group member fetches before it has found its coordinator is left out of the story.
+            // Metadata that a group member fetches before it has found its coordinator is left out of the run's printed
+            // story.
             let is_new =
                 group_lines::member_of(scene).is_some_and(|member| member.membership.coordinator().is_none());
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
@@ -129,14 +131,15 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
                 true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
             };
-            // Brokers, controllers and tools have many connections, and their own notes report the effects of a lost
-            // one.
+            // Brokers, controllers and tools have many connections, and other printed lines already report the effects
+            // of losing a connection.
             let is_application = matches!(
                 &*scene.nodes.slot(scene.node).process,
                 Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
             );
             let zoom = if is_application { Zoom::Story } else { Zoom::Messages };
-            // Timeouts can repeat for a long time, so they share one line. Every other disconnection gets its own line.
+            // Timeouts can repeat for a long time, so they share one printed line. Every other disconnection gets its
+            // own line.
             Wording { once: *timed_out, ..plain(zoom, text) }
         }
         ClientNote::PositionChecked { epoch, end_offset, position, partition } => plain(
@@ -170,8 +173,8 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
     Some(wording)
 }
 
-/// Returns the story line for a result that a client delivers to its application, or `None` if the line is too detailed
-/// for the recorded zoom level.
+/// Returns the printed line for a result that a client delivers to its application, or `None` if the line exceeds the
+/// recorded level of detail.
 pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match delivery {
         Delivery::Acked { send, base_offset, .. } => {

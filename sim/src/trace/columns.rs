@@ -1,6 +1,7 @@
-//! The columns to the left of each story line: the time, one status character (lane) per broker, and the node name.
+//! The columns to the left of each line in a run's printed story: the time, one status character per broker (the
+//! broker's "lane"), and the node name.
 //!
-//! In a large cluster, only the brokers whose status changes get a lane.
+//! In a large cluster, only the brokers whose status changes get a status column.
 
 use super::Zoom;
 use super::entry::{Entry, Line};
@@ -8,13 +9,14 @@ use super::lanes::{DOWN, PAUSED};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 
-/// The maximum number of broker lanes. In a cluster up to this size, every broker gets a lane.
+/// The maximum number of broker status columns in a run's printed story. In a cluster up to this size, every broker
+/// gets one.
 const LANES: usize = 12;
 /// The minimum widths of the time column and the node name column.
 const TIME: usize = 6;
 const WHO: usize = 8;
 
-/// A gap between two story lines that is at least this long is marked with `…`.
+/// A time gap of at least this length between two printed lines is marked with `…`.
 const LATER: Micros = Micros(2_000_000);
 
 /// Returns whether `line` comes at least [`LATER`] after the previous line, printed at `last`. False for the first
@@ -23,18 +25,18 @@ pub(super) fn is_later(last: Time, line: &Line) -> bool {
     last > Time::ZERO && line.at.since(last) >= LATER
 }
 
-/// The widths of a story's columns, and the brokers that have a lane.
+/// The column widths of a run's printed story, and the brokers that have a status column.
 pub(super) struct Columns {
     time: usize,
     who: usize,
-    /// For each broker that has a lane, its index in [`Line::lanes`].
+    /// For each broker that has a status column, the index of its status character in [`Line::lanes`].
     places: Vec<usize>,
-    /// The width of one broker's lane.
+    /// The width of one broker's status column.
     lane: usize,
 }
 
 impl Columns {
-    /// Computes the columns that fit the story lines to be printed.
+    /// Computes column widths that fit all the lines to be printed.
     pub fn of<'a>(brokers: &[BrokerId], printed_lines: impl Iterator<Item = &'a Line> + Clone) -> Columns {
         let mut last = Time::ZERO;
         let wide = printed_lines.clone().map(|line| {
@@ -52,12 +54,12 @@ impl Columns {
         Columns { time: time.max(TIME), who: who.max(WHO), places, lane }
     }
 
-    /// Returns the combined width of the time column and the lanes, including the space after them.
+    /// Returns the combined width of the time column and the broker status columns, including the space after them.
     pub fn indent(&self) -> usize {
         self.time + 2 + self.places.len() * (self.lane + 1) + 1
     }
 
-    /// Returns the column in which the text of a story line starts.
+    /// Returns the column in which the text of a printed line starts.
     pub fn text(&self) -> usize {
         self.indent() + self.who + 2
     }
@@ -68,7 +70,7 @@ impl Columns {
     }
 
     /// Returns the two parts of the header row: the time unit, and the broker ids followed by the number of brokers
-    /// that have no lane.
+    /// that have no status column.
     pub fn head(&self, brokers: &[BrokerId]) -> (String, String) {
         let ids: Vec<String> = self
             .places
@@ -82,7 +84,8 @@ impl Columns {
         (format!("{:>width$}  ", "ms", width = self.time), ids.join(" ").trim_end().to_owned() + &hidden)
     }
 
-    /// Returns the prefix of a story line: time, lanes and node name. With `is_later`, `…` marks the gap in time.
+    /// Returns the prefix of a printed line: time, broker status characters and node name. With `is_later`, `…` marks a
+    /// gap in time since the previous line.
     pub fn beside(&self, line: &Line, is_later: bool) -> String {
         let lanes: Vec<char> = line.lanes.chars().collect();
         let row = self.row(&format!("{}{}", if is_later { "…" } else { "" }, line.at.millis()), |place| {
@@ -121,7 +124,7 @@ fn brokers_with_changes<'a>(brokers: usize, printed_lines: impl Iterator<Item = 
     places
 }
 
-/// Returns the story lines that are printed at a zoom level.
+/// Returns the lines of a run's story that are printed at the level of detail `zoom`.
 pub(super) fn printed_lines(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line> + Clone {
     entries.iter().filter_map(move |entry| match entry {
         Entry::Line(line) if is_printed(line, zoom) => Some(line),
@@ -129,8 +132,8 @@ pub(super) fn printed_lines(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item
     })
 }
 
-/// Returns whether a line is printed at a zoom level. A repeat that the story zoom only counts is printed in full at
-/// the more detailed levels.
+/// Returns whether a line is printed at the level of detail `zoom`. A repeated line is only counted at the default
+/// level, but is printed in full at the more detailed levels.
 pub(super) fn is_printed(line: &Line, zoom: Zoom) -> bool {
     line.zoom <= zoom && !(line.is_counted && zoom == Zoom::Story)
 }

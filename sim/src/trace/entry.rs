@@ -1,4 +1,4 @@
-//! The entries of a story: step headings, the author's text, lines, replica tables and violations.
+//! The entries of a run's printed story: step headings, the author's text, event lines, replica tables and violations.
 
 use super::kept::Kept;
 use super::layout::few;
@@ -12,7 +12,7 @@ use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The kind of text that a scenario's author adds to a story.
+/// The kind of text that a scenario's author adds to the printed story of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Voice {
     /// A remark that describes what happens.
@@ -23,7 +23,7 @@ pub enum Voice {
     Answers,
 }
 
-/// One entry of a story.
+/// One entry in the printed story of a run.
 #[allow(clippy::large_enum_variant, reason = "nearly all entries are lines")]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Entry {
@@ -61,18 +61,19 @@ pub enum Entry {
     },
 }
 
-/// One line of a story: something that happened on a node.
+/// One line in the printed story of a run: something that happened on a node.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
-    /// The simulated time of the line.
+    /// The simulated time at which the described event happened.
     pub at: Time,
     /// The simulator event that produced the line.
     pub event: EventId,
     /// The event that caused `event`.
     pub cause: EventId,
-    /// The last event that the line covers. It differs from `event` if several facts are merged into the line.
+    /// The last simulator event that the line covers. It differs from `event` if several trace events are merged into
+    /// the line.
     pub until: EventId,
-    /// The least detailed zoom level at which the line is printed.
+    /// The lowest level of detail at which the line is printed.
     pub zoom: Zoom,
     /// One status character per broker, in the order of the broker ids.
     pub lanes: Arc<str>,
@@ -80,13 +81,13 @@ pub struct Line {
     pub node: NodeId,
     /// The name printed before the text: the node's name, or `controller@N` for the controller on broker N.
     pub who: String,
-    /// The facts that the line describes: one, or several of the same kind that were merged.
+    /// The data of the trace events that the line describes: one event, or several of the same kind that were merged.
     pub facts: Vec<Kept>,
     /// The partition to print before the text, if it needs to be named.
     pub(super) of: Option<TopicPartition>,
     /// The text before `items`.
     pub(super) before: String,
-    /// The parts in which the merged facts differ, such as record names. They are printed as a list.
+    /// The parts in which the events merged into this line differ, such as record names. They are printed as a list.
     pub(super) items: Vec<String>,
     /// The text after `items`.
     pub(super) after: String,
@@ -94,15 +95,16 @@ pub struct Line {
     pub(super) several: Option<String>,
     /// The number of unnamed records that the line is about, or 0.
     pub(super) records: u64,
-    /// The rule that decided the behaviour which the line describes, if any.
+    /// The release-dependent rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
     /// Whether the line is printed only once while the same thing keeps happening.
     pub once: bool,
     /// Whether the line is merged with a similar earlier line even if other lines of the same node come between them.
     pub(super) gathers: bool,
-    /// The index of the counter for repeats of this line that are not printed themselves.
+    /// The index of the counter that counts later occurrences of this line, which are not printed themselves.
     pub(super) others: Option<usize>,
-    /// Whether this line is a repeat that the story zoom only counts. More detailed zoom levels print it.
+    /// Whether this line repeats an earlier one, and is only counted at the default level of detail. More detailed
+    /// levels print it.
     pub(super) is_counted: bool,
 }
 
@@ -113,7 +115,7 @@ impl Line {
             && (&self.who, &self.before, &self.after) == (&other.who, &other.before, &other.after)
     }
 
-    /// Returns whether any fact of the line has one of the given kinds.
+    /// Returns whether any trace event that the line describes has one of the given kinds.
     pub fn is_of(&self, kinds: &[&str]) -> bool {
         self.facts.iter().any(|fact| kinds.contains(&fact.kind))
     }
@@ -129,7 +131,8 @@ impl Line {
         format!("{}{}{}{}", Of(self.of), self.before, items.join(", "), self.after(items.len()))
     }
 
-    /// Returns the text of the line for the story zoom, with a summary of its repeats (`others`).
+    /// Returns the text of the line for the default level of detail, with a summary of its unprinted repetitions
+    /// (`others`).
     pub(super) fn text_with_repeats(&self, others: RepeatSummary) -> String {
         let RepeatSummary { count, until, partitions, items, records, elsewhere, .. } = others;
         let of = match &partitions.first[..] {
@@ -145,7 +148,7 @@ impl Line {
             (1, _) => ("a record".to_owned(), 1),
             (records, _) => (format!("{records} records"), 2),
         };
-        // If the item list already names every repeat, the count is left out.
+        // If the line's list of items already names every repetition, the number of repetitions is left out.
         let count =
             if count < items.first.len() as u64 && until.since(self.at) <= SAME_MOMENT { 0 } else { count };
         let how_many = match records {

@@ -1,4 +1,4 @@
-//! Converts the facts that the simulator kernel reports into story lines.
+//! Converts the trace events (`Fact`) that the simulator kernel reports into lines of the run's printed story.
 
 pub use crate::world::facts::{Fact, MessageEvent};
 
@@ -15,7 +15,7 @@ use kafka::node::{ChannelEvent, ExitReason};
 use kafka::note::Note;
 
 impl MessageEvent {
-    /// Returns the least detailed zoom level at which this message event is printed.
+    /// Returns the lowest level of detail at which this message event is printed.
     #[inline]
     fn zoom(self) -> Zoom {
         match self {
@@ -27,8 +27,8 @@ impl MessageEvent {
 }
 
 impl Fact<'_> {
-    /// Returns whether the fact is reported before the node handles the event, so that process state is still
-    /// unchanged.
+    /// Returns whether this trace event is reported before the node handles the simulator event, while the state of its
+    /// process is still unchanged.
     pub(super) fn is_before_step(&self) -> bool {
         matches!(
             self,
@@ -39,7 +39,8 @@ impl Fact<'_> {
         )
     }
 
-    /// Returns the least detailed zoom level that prints this message, or `None` if the fact is not a message.
+    /// Returns the lowest level of detail that prints this message, or `None` if the trace event is not about a
+    /// message.
     #[inline]
     pub(super) fn zoom_of_message(&self) -> Option<Zoom> {
         match self {
@@ -48,7 +49,7 @@ impl Fact<'_> {
         }
     }
 
-    /// Returns the partition of the replica that the fact is about, if it is a replica note.
+    /// Returns the partition that this trace event is about, if the event is a diagnostic note of a replica.
     pub(super) fn changed_replica(&self) -> Option<TopicPartition> {
         match self {
             Fact::Note(Note::Replica(partition, _)) => Some(*partition),
@@ -57,7 +58,7 @@ impl Fact<'_> {
     }
 }
 
-/// Returns the story line for a fact, or `None` if the line is too detailed for the recorded zoom level.
+/// Returns the printed line for a trace event, or `None` if the line exceeds the recorded level of detail.
 pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
     match fact {
         Fact::Note(note) => lines::note(note, scene),
@@ -102,7 +103,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
     }
 }
 
-/// Returns the story line for a message that is sent, delivered, held, released or lost.
+/// Returns the printed line for a message that is sent, delivered, held, released or lost.
 fn message(
     to: NodeId,
     event: MessageEvent,
@@ -110,7 +111,7 @@ fn message(
     scene: &Scene<'_>,
     text: impl Fn(&Era) -> String,
 ) -> Option<Wording> {
-    // ZooKeeper pings are so frequent that only the most detailed zoom level prints them.
+    // ZooKeeper pings are so frequent that they are printed only at the highest level of detail.
     let zoom = if is_ping { Zoom::Effects } else { event.zoom() };
     scene.if_recorded(zoom)?;
     let (to, text) = (scene.nodes.name(to), text(scene.era()));

@@ -1,5 +1,5 @@
-//! Story lines for consumer groups: the notes of the coordinator and the members, and the text that follows the API
-//! name in group requests and responses.
+//! The lines that a run's printed story has for consumer groups: the diagnostic notes of the coordinator and the
+//! members, and the text that follows the API name in group requests and responses.
 
 use super::Zoom;
 use super::layout::few;
@@ -89,8 +89,8 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     format!("{name}: {does}")
 }
 
-/// Returns the line for records that an application has processed. The story zoom shows only records that were
-/// processed before.
+/// Returns the printed line for records that an application has processed. The default level of detail shows only
+/// records that are processed a second time.
 pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String) {
     let again = scene.names.done_again();
     if again.is_empty() {
@@ -107,7 +107,7 @@ pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String)
     }
 }
 
-/// Returns the text for a consumer's note about its group membership.
+/// Returns the printed text for a consumer's diagnostic note about its group membership.
 pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
     match note {
         ClientNote::CoordinatorFound { group, broker } => {
@@ -195,7 +195,7 @@ impl Scene<'_> {
     }
 }
 
-/// Returns the line for a coordinator's note about a group.
+/// Returns the printed line for a group coordinator's diagnostic note about a group.
 pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, String) {
     let member = |id: &str| scene.member(id);
     match note {

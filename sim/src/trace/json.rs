@@ -1,4 +1,4 @@
-//! A story as JSON: one object per entry, with both its structured values and its text.
+//! Converts the printed story of a run to JSON: one object per entry, with both its structured values and its text.
 
 use super::Zoom;
 use super::entry::{Entry, Line, Voice};
@@ -8,13 +8,13 @@ use kafka::note::value::Value;
 use kafka::time::Time;
 use serde_json::{Map, Value as Json, json};
 
-/// Returns the story entries that are visible at a zoom level, in order, as JSON.
+/// Returns, as JSON and in order, the entries of a run's story that are visible at the level of detail `zoom`.
 pub fn story(entries: &[Entry], nodes: &Nodes, zoom: Zoom) -> Vec<Json> {
     let told = entries.iter().filter(|entry| !matches!(entry, Entry::Line(line) if line.zoom > zoom));
     told.map(|entry| one(entry, nodes)).collect()
 }
 
-/// Converts a time to milliseconds, the unit of stories, keeping the fraction.
+/// Converts a time to milliseconds, the unit in all printed output, keeping the fraction.
 pub fn time(at: Time) -> f64 {
     at.0 as f64 / 1000.0
 }
@@ -43,7 +43,7 @@ fn one(entry: &Entry, nodes: &Nodes) -> Json {
     }
 }
 
-/// Converts a story line and its facts to JSON.
+/// Converts a line of a run's story, and the trace events that it describes, to JSON.
 pub fn line(line: &Line, nodes: &Nodes) -> Json {
     let mut object = json!({
         "time": time(line.at),
@@ -71,7 +71,7 @@ pub fn line(line: &Line, nodes: &Nodes) -> Json {
     object
 }
 
-/// Returns the partition and the values of a fact as JSON.
+/// Returns the partition and the field values of a trace event as JSON.
 fn about(fact: &Kept) -> (Json, Json) {
     let partition = fact.partition.map_or(Json::Null, |partition| partition.to_string().into());
     let mut values: Map<String, Json> = fact.fields.iter().map(field).collect();

@@ -1,4 +1,5 @@
-//! The structured data behind a story line: the kind of each fact, its subject and its values.
+//! The structured data behind a line of a run's printed story: the kind, subject and values of each trace event
+//! (`Fact`) that the line describes.
 //!
 //! The text of a line is for people. Code that searches a story (`trial why`, user programs, the HTML view) uses this
 //! data, so that rewording a line does not affect it.
@@ -14,10 +15,10 @@ use kafka::note::value::{AsValue, Fields, Naming, Value};
 use kafka::note::{Note, ReplicaNote};
 use std::sync::Arc;
 
-/// The origin of a fact in a story.
+/// The origin of a trace event in the story of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Source {
-    /// A note that a node emitted.
+    /// A diagnostic note that a node emitted.
     Note,
     /// A result that a client delivered to its application.
     Delivery,
@@ -33,24 +34,24 @@ pub enum Source {
     Wait,
 }
 
-/// The structured form of a fact, stored with its story line.
+/// The structured form of a trace event, stored with the printed line that describes it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Kept {
-    /// The origin of the fact.
+    /// The origin of the trace event.
     pub source: Source,
-    /// The kind of fact, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. For a note this is the
-    /// note's name, which a scenario's `sees` also accepts.
+    /// The kind of trace event, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. For a node's
+    /// diagnostic note this is the note's name, which the `sees` key of a scenario file also accepts.
     pub kind: &'static str,
-    /// The partition that the fact is about, if any.
+    /// The partition that the trace event is about, if any.
     pub partition: Option<TopicPartition>,
-    /// The names of the records that the fact is about.
+    /// The names of the records that the trace event is about.
     pub records: Vec<Arc<str>>,
-    /// The named values of the fact.
+    /// The named field values of the trace event.
     pub fields: Fields,
 }
 
 impl Kept {
-    /// Extracts the structured data of a fact.
+    /// Extracts the structured data of a trace event.
     pub(super) fn of(fact: &Fact<'_>, scene: &Scene<'_>) -> Kept {
         let node = |node| Arc::clone(&scene.nodes.slot(node).name);
         let naming = Naming { era: scene.era(), node: &node };
@@ -109,7 +110,7 @@ impl Kept {
         }
     }
 
-    /// Returns whether any field of the fact equals `text`.
+    /// Returns whether any field of the trace event equals `text`.
     pub fn says(&self, text: &str) -> bool {
         self.fields.iter().any(|(_, value)| matches!(value, Value::Text(own) if **own == *text))
     }
@@ -130,7 +131,7 @@ fn fate(event: MessageEvent) -> &'static str {
     }
 }
 
-/// Returns the partition of a controller or client note that is about exactly one partition.
+/// Returns the partition of a controller's or client's diagnostic note, if the note is about exactly one partition.
 fn partition_of(note: &Note) -> Option<TopicPartition> {
     use kafka::note::{ClientNote, ControllerNote};
     match note {

@@ -1,4 +1,5 @@
-//! Lanes: one status character per broker beside every story line, so that a reader can follow a broker down the page.
+//! The broker status columns ("lanes") of a run's printed story: one character per broker beside every line, so that a
+//! reader can follow a broker down the page.
 //!
 //! The number of partitions that a broker leads is recounted only after its roles have changed, and at most once per
 //! event.
@@ -11,13 +12,13 @@ use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::note::{BrokerNote, Note, ReplicaNote, ZooKeeperNote};
 use std::sync::Arc;
 
-/// The lane character of a broker that is down.
+/// The status character printed for a broker that is down.
 pub(super) const DOWN: char = '#';
-/// The lane character of a broker that is paused.
+/// The status character printed for a broker that is paused.
 pub(super) const PAUSED: char = 'z';
-/// The lane character of a broker that leads more than nine partitions.
+/// The status character printed for a broker that leads more than nine partitions.
 pub(super) const MANY: char = '+';
-/// The lane character of a broker that is neither leader nor follower of the story's partition.
+/// The status character printed for a broker that is neither leader nor follower of the cluster's only partition.
 const NEITHER: char = '·';
 
 /// A cached value, with the event ids that show whether it is stale.
@@ -46,14 +47,14 @@ impl<T> Cached<T> {
     }
 }
 
-/// The cached state from which the lane characters are computed.
+/// The cached state from which the brokers' status characters are computed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Lanes {
     /// The partitions of all topics, in order.
     partitions: Cached<Arc<[TopicPartition]>>,
     /// The number of partitions that each broker leads, indexed by node id.
     leads: Vec<Cached<u32>>,
-    /// The lanes of the previous line. The next line usually shares this string.
+    /// The broker status characters of the previous printed line. The next line usually shares this string.
     last: Arc<str>,
 }
 
@@ -87,7 +88,7 @@ impl Lanes {
         &mut self.leads[index]
     }
 
-    /// Returns whether the cluster has several partitions, in which case story lines must name their partition.
+    /// Returns whether the cluster has several partitions, in which case printed lines must name their partition.
     pub fn many(&mut self, event: EventId, nodes: &Nodes) -> bool {
         self.partitions(event, nodes).len() > 1
     }
@@ -111,7 +112,7 @@ impl Lanes {
     }
 }
 
-/// Returns the lane character of each broker, in the order of broker ids. `count_leads` returns how many of the
+/// Returns the status character of each broker, in the order of broker ids. `count_leads` returns how many of the
 /// partitions a broker leads.
 pub(super) fn symbols(
     partitions: &[TopicPartition],

@@ -1,4 +1,4 @@
-//! Text layout for stories and tables: wraps text to the page width and escapes terminal control characters.
+//! Text layout for terminal output: wraps text and tables to the page width, and escapes terminal control characters.
 
 use std::borrow::Cow;
 use std::sync::OnceLock;

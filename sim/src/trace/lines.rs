@@ -1,4 +1,5 @@
-//! Story lines for notes: one line per fact, with the deciding rule named and the most important word in capitals.
+//! Turns the diagnostic notes of nodes into lines of a run's printed story: one line per note, with the most important
+//! word in capitals, and the name of the release-dependent rule that decided the behaviour.
 
 use super::Zoom;
 use super::layout::few;
@@ -18,10 +19,11 @@ use kafka::zookeeper::znode::{BROKER_IDS, CONTROLLER, CONTROLLER_EPOCH, ZnodeDat
 use std::fmt;
 use std::sync::Arc;
 
-/// The text of a story line, in parts. Two lines of one node that differ only in `item` are merged into one.
+/// The text of one line in a run's printed story, in parts. Two lines of one node that differ only in `item` are merged
+/// into one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wording {
-    /// The least detailed zoom level at which the line is printed.
+    /// The lowest level of detail at which the line is printed.
     pub zoom: Zoom,
     /// The partition to print before the text, if any.
     pub of: Option<TopicPartition>,
@@ -35,7 +37,7 @@ pub struct Wording {
     pub several: Option<String>,
     /// The number of unnamed records that the line is about, or 0.
     pub records: u64,
-    /// The rule that decided the behaviour which the line describes, if any.
+    /// The release-dependent rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
     /// The partition whose replica table should be printed after the line.
     pub table: Option<TopicPartition>,
@@ -48,9 +50,9 @@ pub struct Wording {
     pub gathers: bool,
 }
 
-/// The context needed to turn a fact into a story line.
+/// The context needed to turn a trace event into a line of the run's printed story.
 pub struct Scene<'a> {
-    /// The node that reported the fact.
+    /// The node that reported the trace event.
     pub node: NodeId,
     /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
@@ -58,11 +60,11 @@ pub struct Scene<'a> {
     pub names: &'a Names,
     /// The records that producers sent, and the outcome of each send.
     pub ledger: &'a Ledger,
-    /// The leaders, committed offsets and group members that earlier facts reported.
+    /// The leaders, committed offsets and group members that earlier trace events reported.
     pub news: &'a News,
-    /// Whether the story is about more than one partition, in which case lines must name their partition.
+    /// Whether the run has more than one partition, in which case printed lines must name their partition.
     pub many: bool,
-    /// The most detailed zoom level that is recorded. No text is built for lines that are more detailed.
+    /// The highest level of detail that is recorded. No text is built for lines that are more detailed.
     pub closest: Zoom,
 }
 
@@ -70,7 +72,7 @@ pub(super) fn story_line((zoom, text): (Zoom, String)) -> Wording {
     plain(zoom, text)
 }
 
-/// Returns a story line that has only text: no item, partition, rule or table.
+/// Returns a line for the run's story that has only text: no list item, partition, release rule or replica table.
 pub fn plain(zoom: Zoom, text: impl Into<String>) -> Wording {
     Wording {
         zoom,
@@ -98,7 +100,8 @@ pub(super) fn listed(
 }
 
 impl Scene<'_> {
-    /// Returns `None` if lines at `zoom` are not recorded. Callers use it to skip formatting frequent facts.
+    /// Returns `None` if lines at the level of detail `zoom` are not recorded. Callers use it to skip formatting
+    /// frequent trace events.
     pub(super) fn if_recorded(&self, zoom: Zoom) -> Option<()> {
         (zoom <= self.closest).then_some(())
     }
@@ -107,7 +110,7 @@ impl Scene<'_> {
         &self.nodes.slot(self.node).era
     }
 
-    /// Returns the name of the record of a send, if it has one.
+    /// Returns the name of the record that a producer's `send()` call sent, if the record has a name.
     pub(super) fn name_of(&self, send: SendId) -> Option<Arc<str>> {
         self.ledger.own_name(send)
     }
@@ -128,13 +131,13 @@ impl Scene<'_> {
         Wording { of: self.many.then_some(partition), once: true, ..wording }
     }
 
-    /// Returns the prefix `orders-0: `, or an empty prefix if the story has only one partition.
+    /// Returns the line prefix `orders-0: `, or an empty prefix if the run has only one partition.
     pub(super) fn of(&self, partition: TopicPartition) -> Of {
         Of(self.many.then_some(partition))
     }
 }
 
-/// The optional partition prefix of a story line, such as `orders-0: `.
+/// The optional partition prefix of a printed line, such as `orders-0: `.
 pub(super) struct Of(pub Option<TopicPartition>);
 
 impl fmt::Display for Of {
@@ -143,7 +146,7 @@ impl fmt::Display for Of {
     }
 }
 
-/// Formats an ISR for a story: `{0,2,1}`.
+/// Formats an ISR for printing: `{0,2,1}`.
 pub fn isr(ids: &[BrokerId]) -> String {
     format!("{{{}}}", ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(","))
 }
@@ -152,7 +155,8 @@ pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
     format!("epoch {epoch}")
 }
 
-/// Returns the story line for a note, or `None` if the note has no line at the recorded zoom level.
+/// Returns the printed line for a node's diagnostic note, or `None` if the note has no line at the recorded level of
+/// detail.
 pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
     let mut wording = match note {
         Note::Replica(partition, note) => replica(*partition, note, scene)?,
@@ -163,7 +167,8 @@ pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
         Note::Group(group, note) => story_line(super::group_lines::note(group, note, scene)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
         Note::Client(note) => super::client_lines::client(note, scene)?,
-        // A rule decision without a note of its own appears only in the story's header.
+        // A note that only names the release-dependent rule that was applied gets no line: the rule appears in the
+        // header of the run's story.
         Note::Ruled(_) => return None,
     };
     wording.decided = note.decided();
@@ -196,7 +201,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             plain(Zoom::Story, format!("{of}keeps following {}, {}", scene.broker(*leader), epoch_of(*epoch)))
         }
         ReplicaNote::ControlRefused { epoch, error } => {
-            // The controller often sends the same leader epoch twice, which is not worth a line at the story zoom.
+            // The controller often sends the same leader epoch twice, which is not worth a line at the default level of
+            // detail.
             let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
             let known = view.is_some_and(|view| view.leader_epoch == *epoch);
             let zoom = if known { Zoom::Messages } else { Zoom::Story };
@@ -362,7 +368,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                 scene.broker(*replica)
             ),
         ),
-        // The story zoom already shows this rejection, as a line of the leader.
+        // The default level of detail already shows this rejected fetch, in a line about the leader.
         ReplicaNote::FetchRefused { leader, offset, error } => plain(
             Zoom::Messages,
             format!(
@@ -501,11 +507,12 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{} RESIGNS, controller epoch {epoch}", scene.nodes.name(scene.node)))
         }
         ControllerNote::Event { name, routine } => {
-            // Every broker runs a controller. For an inactive one, the story zoom shows only the controller election.
+            // Every broker runs a controller. For an inactive controller, the default level of detail shows only the
+            // controller election.
             let active =
                 scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
-            // `BrokerChange` has its own line with the changes found. A change of assignment is shown where it was
-            // made.
+            // Two controller events are printed elsewhere: `BrokerChange` has its own line with the changed brokers,
+            // and a change of the replica assignment is printed where it was made.
             let shown_elsewhere = ["BrokerChange", "PartitionModifications"];
             let is_news = active && !routine && !shown_elsewhere.iter().any(|known| name.starts_with(known));
             plain(if is_news { Zoom::Story } else { Zoom::Messages }, format!("processes event {name}"))
@@ -523,7 +530,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             let what = if parts.is_empty() { "no change".to_owned() } else { parts.join("; ") };
             plain(Zoom::Story, format!("{event}: reads {BROKER_IDS}: {what}"))
         }
-        // The story zoom shows failed and started brokers in the line for `BrokersChanged`.
+        // The default level of detail shows failed and started brokers in the line for `BrokersChanged`.
         ControllerNote::BrokerFailure { brokers } => {
             plain(Zoom::Messages, format!("onBrokerFailure: {}", scene.brokers(brokers)))
         }
@@ -537,7 +544,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         }
         ControllerNote::ReplicaState { partition, broker, from, to } => {
             let before = format!("replica on {} of ", scene.broker(*broker));
-            // State changes of a newly created replica are left out of the story zoom.
+            // State changes of a newly created replica are not printed at the default level of detail.
             let is_new = [from, to].contains(&&ReplicaState::NewReplica);
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
             let wording = listed(zoom, before, partition.to_string(), format!(": {from} → {to}"));
@@ -635,7 +642,7 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
         ZooKeeperNote::Changed { path, version, by, .. } => {
             plain(Zoom::Messages, format!("{path} changes, version {version}, by {}", name(by)))
         }
-        // The story zoom shows this deletion in the line for the end of the session.
+        // The default level of detail shows this znode deletion in the line for the end of the ZooKeeper session.
         ZooKeeperNote::Deleted { path, with_session: true } => {
             plain(Zoom::Messages, format!("ephemeral {path} is deleted with its session"))
         }

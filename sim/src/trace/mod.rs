@@ -1,9 +1,10 @@
-//! Human-readable output of a run: its recorded events, stories at three zoom levels, and tables.
+//! Human-readable output of a run: its recorded events, its printed story at three levels of detail, and tables.
 //!
-//! [`recorder`] receives facts during the run and turns each into a line at once, while the state that the line
-//! describes is still available. [`lines`] and `client_lines` build the text for notes, and [`message_lines`] and
-//! `group_lines` for messages. [`replicas`] builds the table of a partition's replicas. [`names`] maps batches to the
-//! record names used in the scenario. [`story`] lays out the whole story, using the wrapping and columns of [`layout`].
+//! [`recorder`] receives trace events (`Fact`) during the run and turns each into a line at once, while the state that
+//! the line describes is still available. [`lines`] and `client_lines` build the text for the diagnostic notes of
+//! nodes, and [`message_lines`] and `group_lines` for messages. [`replicas`] builds the table of a partition's
+//! replicas. [`names`] maps batches to the record names used in the scenario. [`story`] lays out the whole story, using
+//! the wrapping and columns of [`layout`].
 
 pub(crate) mod audit_lines;
 mod client_lines;
@@ -35,43 +36,43 @@ mod waits;
 use kafka::time::Micros;
 use std::sync::OnceLock;
 
-/// Facts that are further apart in time than this are not merged into one line.
+/// Trace events that are further apart in time than this are not merged into one printed line.
 const SAME_MOMENT: Micros = Micros(20_000);
 
-/// The most detailed zoom level that this process will print, if it has been set.
+/// The highest level of detail that this process will print, if it has been set.
 static CLOSEST: OnceLock<Zoom> = OnceLock::new();
 
-/// The level of detail of a story.
+/// The level of detail at which the story of a run is printed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Zoom {
-    /// Protocol events and faults. The committed snapshots use this level.
+    /// Prints protocol events and faults. This is the default level, and the one used in `snapshots/`.
     #[default]
     Story,
-    /// Adds a line for every message.
+    /// Also prints a line for every message.
     Messages,
-    /// Adds connection events and the commands that nodes receive.
+    /// Also prints connection events and the commands that nodes receive.
     Effects,
 }
 
 impl Zoom {
-    /// Declares that this process will print nothing more detailed than this zoom level, as the command line knows from
-    /// the start. More detailed lines are then not recorded, which saves most of the memory of a long run.
+    /// Declares that this process will print nothing beyond this level of detail, which the command line knows from the
+    /// start. More detailed lines are then not recorded, which saves most of the memory of a long run.
     pub fn is_closest(self) {
         // Only the first call has an effect.
         let _ = CLOSEST.set(self);
     }
 
-    /// Returns the most detailed zoom level to record. The default is every level, since a library cannot know what its
+    /// Returns the highest level of detail to record. The default is every level, since a library cannot know what its
     /// caller will print.
     fn closest() -> Zoom {
         CLOSEST.get().copied().unwrap_or(Zoom::Effects)
     }
 
-    /// All zoom levels, least detailed first.
+    /// All levels of detail, lowest first.
     pub const ALL: &'static [Zoom] = &[Zoom::Story, Zoom::Messages, Zoom::Effects];
 
-    /// Returns the name of the zoom level on the command line.
+    /// Returns the name of this level of detail, as `--zoom` accepts it.
     pub fn name(self) -> &'static str {
         match self {
             Zoom::Story => "story",

@@ -1,8 +1,8 @@
-//! Names for batches in stories, such as `m1`, taken from the record values in the scenario.
+//! The names under which batches are printed, such as `m1`, taken from the record values in the scenario.
 //!
 //! A record's name is its value, if the value is short text. The names of a batch (of a single record in message
 //! formats before v2) are read once, when a leader appends it. They are then looked up by partition, offset and CRC, in
-//! any replica's log. The outcome of a send is stored in the ledger, not here.
+//! any replica's log. Whether a batch was acknowledged is stored in `Ledger`, the record of what producers sent.
 
 use crate::checkers::ledger::{Ledger, Outcome};
 use crate::record_name;
@@ -37,7 +37,8 @@ pub struct Names {
 /// A list of more batches than this is abbreviated.
 const MOST_NAMED: usize = 6;
 
-/// Returns a record's value as its name if it is short text from the scenario, and not a workload's filler.
+/// Returns a record's value as its name if it is short text from the scenario, and not filler that a workload
+/// generated.
 fn name(value: Option<&[u8]>) -> Option<Arc<str>> {
     record_name::own(value?).map(Arc::from)
 }
@@ -95,7 +96,8 @@ impl Names {
         self.batches.get(&key).map_or(&[], |batch| &batch.records)
     }
 
-    /// Returns whether a batch has a name, which is true for a scenario's own records but not for a workload's.
+    /// Returns whether a batch has a name. Records that a scenario spells out have names; those that a workload
+    /// generates do not.
     pub fn is_named(&self, partition: TopicPartition, offset: Offset, crc: u32) -> bool {
         self.batches.contains_key(&(partition, offset, crc))
     }

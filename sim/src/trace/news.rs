@@ -1,5 +1,5 @@
-//! Tracks leaders, committed offsets and group members that were already reported, so that a story can leave out
-//! repetitions. Tracking starts before the story does.
+//! Tracks leaders, committed offsets and group members that were already reported, so that a run's printed story can
+//! leave out repetitions. Tracking includes cluster startup, which is not printed.
 
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
@@ -10,7 +10,8 @@ use std::sync::Arc;
 /// The leader that was last sent to a broker. For LeaderAndIsr, also the controller that sent it and the leader epoch.
 type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
-/// The state that was already reported to brokers and by group coordinators.
+/// The leaders that controllers have already sent to brokers, and the offsets and members that group coordinators have
+/// already reported.
 #[derive(Clone, Default, Debug)]
 pub struct News {
     /// The leaders that each broker was last sent, by API and broker.

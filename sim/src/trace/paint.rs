@@ -1,4 +1,4 @@
-//! ANSI colours for stories.
+//! ANSI colours for the printed story of a run.
 
 /// Applies ANSI colours to text, if colours are enabled.
 pub(super) struct Paint {
@@ -27,7 +27,7 @@ impl Paint {
         self.wrap("34", text)
     }
 
-    /// Highlights the words in capitals, which are the most important words of a story line.
+    /// Highlights the words in capitals, which are the most important words of a printed line.
     pub fn highlight_capitals(&self, text: &str) -> String {
         if !self.color {
             return text.to_owned();

@@ -1,4 +1,5 @@
-//! Story lines for KRaft: the messages of the metadata quorum and its controller, and the controller's decisions.
+//! The lines that a run's printed story has for KRaft: the messages of the metadata quorum and its controller, and the
+//! controller's decisions.
 
 use super::Zoom;
 use super::lines::{Scene, Wording, epoch_of, isr, plain};
@@ -92,7 +93,7 @@ pub fn moving(all: &[OngoingReassignment]) -> String {
     }
 }
 
-/// Returns the story line for a note of the metadata quorum or its controller.
+/// Returns the printed line for a diagnostic note of the metadata quorum or its controller.
 pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
     match note {
         QuorumNote::BecameMember { role: "Leader", epoch, .. } => {
@@ -183,7 +184,7 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
     }
 }
 
-/// Returns a story line for a record that the active controller writes to the metadata log.
+/// Returns the printed line for a record that the active controller writes to the metadata log.
 fn controller_line(text: String) -> Wording {
     Wording { controller: true, ..plain(Zoom::Story, text) }
 }

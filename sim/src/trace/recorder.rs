@@ -1,9 +1,10 @@
-//! The recorder collects the entries of a story. It records nothing unless it is enabled.
+//! The recorder collects the entries of a run's printed story. It records nothing unless it is enabled.
 //!
-//! Facts become lines at once, because their text depends on the current state (record names, and roles for the lanes).
-//! Before the first [`Recorder::step`] the recorder only tracks state such as names: cluster startup is not part of the
-//! story. A replica table is added on role changes, truncations and `expect` steps; changes that are close in time
-//! share one table. Facts that are too detailed for the recorded zoom level are neither formatted nor stored.
+//! Trace events (`Fact`) become lines at once, because their text depends on the current state (record names, and roles
+//! for the broker status columns). Before the first [`Recorder::step`] the recorder only tracks state such as names:
+//! cluster startup is not printed. A replica table is added on role changes, truncations and `expect` steps; changes
+//! that are close in time share one table. Events that exceed the recorded level of detail are neither formatted nor
+//! stored.
 
 pub use super::entry::{Entry, Line, Voice};
 pub use super::fact::{Fact, MessageEvent};
@@ -31,7 +32,7 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Collects the entries of a story, in the order in which they happen.
+/// Collects the entries of a run's printed story, in the order in which they happen.
 #[derive(Clone, Default, Debug)]
 pub struct Recorder {
     on: bool,
@@ -39,8 +40,8 @@ pub struct Recorder {
     telling: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// The latest ZooKeeper note, if it is too detailed to be stored in `entries` and nothing was recorded after it. It
-    /// is added to the story if a violation follows.
+    /// The line for ZooKeeper's latest diagnostic note, if it is too detailed to be stored in `entries` and nothing was
+    /// recorded after it. The line is printed after all if a property violation follows.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -50,14 +51,15 @@ pub struct Recorder {
     tables: Tables,
     decided: BTreeSet<Decided>,
     noted: BTreeSet<&'static str>,
-    /// The note names that [`Recorder::count`] has added to `noted`, in the order in which they first occurred.
+    /// The names of the diagnostic notes that [`Recorder::count`] has added to `noted`, in the order in which they
+    /// first occurred.
     counted: Vec<&'static str>,
     controller: Option<BrokerId>,
     waits: Waits,
     refused: BTreeMap<Arc<str>, String>,
 }
 
-/// The simulation state that the recorder needs to describe a fact.
+/// The simulation state that the recorder needs to describe a trace event.
 #[derive(Copy, Clone)]
 pub struct Known<'a> {
     /// All nodes of the simulated cluster.
@@ -66,7 +68,7 @@ pub struct Known<'a> {
     pub ledger: &'a Ledger,
 }
 
-/// The time of a fact, the event that produced it, and the cause of that event.
+/// The time of a trace event, the simulator event that produced it, and the simulator event that caused that one.
 #[derive(Copy, Clone)]
 struct Moment {
     at: Time,
@@ -80,22 +82,25 @@ impl Recorder {
         Recorder { on: wanted, closest: Zoom::closest(), ..Recorder::default() }
     }
 
-    /// Starts collecting the names of notes and the deciding rules for coverage, even if no story is recorded.
+    /// Starts collecting, for the coverage report, which diagnostic notes occur and which release-dependent rules
+    /// decide something. This works even if no lines are recorded.
     pub fn count_notes(&mut self) {
         self.counts = true;
     }
 
-    /// Returns whether nodes should emit notes.
+    /// Returns whether nodes should emit diagnostic notes.
     pub fn wants_notes(&self) -> bool {
         self.on || self.counts
     }
 
-    /// Collects the name and the deciding rule of a note, if [`Recorder::count_notes`] was called.
+    /// Collects the name of a diagnostic note, and the release-dependent rule that it cites, if
+    /// [`Recorder::count_notes`] was called.
     #[inline]
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            // Most note kinds were counted before, and comparing the address of the name is a cheap test for that.
+            // Most kinds of diagnostic note were counted before, and comparing the address of the name is a cheap test
+            // for that.
             let name = note.name();
             if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
             {
@@ -105,33 +110,33 @@ impl Recorder {
         }
     }
 
-    /// Returns whether a story is being recorded. If not, callers need not build facts.
+    /// Returns whether the story of the run is being recorded. If not, callers need not build trace events.
     pub fn is_on(&self) -> bool {
         self.on
     }
 
-    /// Returns the recorded entries.
+    /// Returns the entries of the run's story that were recorded so far.
     pub fn entries(&self) -> &[Entry] {
         &self.entries
     }
 
-    /// Returns the summary of the repeats of `line` that are counted instead of printed.
+    /// Returns the summary of the repetitions of `line` that are counted instead of printed.
     pub(super) fn others(&self, line: &Line) -> RepeatSummary {
         self.repeats.beside(line).cloned().unwrap_or_default()
     }
 
-    /// Returns the text of a line at the story zoom, including the summary of its repeats. Returns `None` if the line
-    /// is itself a counted repeat, or belongs to a more detailed zoom level.
+    /// Returns the text of a line at the default level of detail, including the summary of its repetitions. Returns
+    /// `None` if that level does not print the line, because it is a repetition itself or is too detailed.
     pub fn sentence(&self, line: &Line) -> Option<String> {
         is_printed(line, Zoom::Story).then(|| line.text_with_repeats(self.others(line)))
     }
 
-    /// Returns the rules that decided something in the recorded part of the run.
+    /// Returns the release-dependent rules that decided some behaviour in the recorded part of the run.
     pub fn decided(&self) -> &BTreeSet<Decided> {
         &self.decided
     }
 
-    /// Returns the names of all notes in the recorded part of the run.
+    /// Returns the names of all diagnostic notes that nodes emitted in the recorded part of the run.
     pub fn noted(&self) -> &BTreeSet<&'static str> {
         &self.noted
     }
@@ -141,7 +146,8 @@ impl Recorder {
         &self.names
     }
 
-    /// Records a fact. `cause` is the event that caused `event`.
+    /// Records a trace event that the simulator event `event` produced. `cause` is the simulator event that caused
+    /// `event`.
     #[inline]
     pub fn record(
         &mut self,
@@ -152,7 +158,7 @@ impl Recorder {
         fact: Fact<'_>,
         known: Known<'_>,
     ) {
-        // Most facts are messages, which the usual zoom level does not record.
+        // Most trace events are messages, which the default level of detail does not record.
         if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
             self.aside = None;
         } else if self.on {
@@ -172,7 +178,7 @@ impl Recorder {
     ) {
         let nodes = known.nodes;
         let is_news = self.learn(event, at, node, &fact, known);
-        // A process reports its start with a note of its own.
+        // The start of a process needs no line here: the process reports it in a diagnostic note of its own.
         if !self.telling || matches!(fact, Fact::Life(LifeEvent::Started, _)) {
             return;
         }
@@ -186,7 +192,8 @@ impl Recorder {
         if self.tables.are_due(at) {
             self.draw();
         }
-        // A pending table of this partition must be updated, so that it reflects every line printed above it.
+        // If a replica table of this partition is waiting to be printed, update it, so that it reflects every line
+        // printed above it.
         let mut table = fact.changed_replica().filter(|changed| self.tables.awaits(*changed));
         self.aside = None;
         if is_news || self.closest > Zoom::Story {
@@ -196,7 +203,7 @@ impl Recorder {
         if let Some(partition) = table {
             self.queue_table(at, partition, nodes);
         }
-        // A process that ends changes its row in every pending table.
+        // A process that ends changes its row in every replica table that is waiting to be printed.
         if matches!(fact, Fact::Life(..)) {
             for partition in self.tables.waiting() {
                 self.queue_table(at, partition, nodes);
@@ -217,12 +224,12 @@ impl Recorder {
         self.on && self.telling && self.waits.are_due(now)
     }
 
-    /// Returns the clients that have waited long enough to get a story line, and what each is waiting for.
+    /// Returns the clients that have waited long enough for the wait to be printed, and what each is waiting for.
     pub fn long_waits(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
         self.waits.look(nodes, network)
     }
 
-    /// Records which broker is the controller when the cluster has started and the story can begin.
+    /// Records which broker is the controller at the end of cluster startup, where the run's printed story starts.
     pub fn begin(&mut self, controller: Option<BrokerId>) {
         self.controller = controller;
     }
@@ -232,12 +239,12 @@ impl Recorder {
         self.refused.get(name).map(String::as_str)
     }
 
-    /// Returns the broker that was the controller at the start of the story.
+    /// Returns the broker that was the controller at the end of cluster startup.
     pub fn first_controller(&self) -> Option<BrokerId> {
         self.controller
     }
 
-    /// Adds the heading of a scenario step to the story.
+    /// Adds the heading of a scenario step to the run's printed story.
     pub fn step(&mut self, at: Time, heading: &str) {
         if self.on {
             self.telling = true;
@@ -247,7 +254,7 @@ impl Recorder {
         }
     }
 
-    /// Adds a remark, question or answer of the scenario's author to the story.
+    /// Adds a remark, question or answer of the scenario's author to the run's printed story.
     pub fn say(&mut self, voice: Voice, text: &str) {
         if self.on {
             self.repeats.begin_step();
@@ -271,7 +278,7 @@ impl Recorder {
         }
     }
 
-    /// Adds the report of a property violation at the current position in the story.
+    /// Adds the report of a property violation at the current position in the run's printed story.
     pub fn violated(&mut self, at: Time, property: &str, report: &[String]) {
         if self.on {
             self.telling = true;
@@ -281,8 +288,9 @@ impl Recorder {
         }
     }
 
-    /// If the last fact is a ZooKeeper note with the time of the violation, promotes it to the story zoom. A znode
-    /// change can cause a violation before its writer gets the response and reports it.
+    /// If the last trace event is a ZooKeeper note with the time of the violation, makes its line visible at the
+    /// default level of detail. A znode change can cause a violation before its writer gets the response and reports
+    /// it.
     fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -310,8 +318,8 @@ impl Recorder {
         Arc::make_mut(&mut self.entries).push(entry);
     }
 
-    /// Updates the tracked names, logs, leaders and offsets, even before the story starts. Returns false if the fact
-    /// only repeats known state: controllers resend the same leaders, and consumers commit the same offsets.
+    /// Updates the tracked names, logs, leaders and offsets, even during cluster startup. Returns false if the trace
+    /// event only repeats known state: controllers resend the same leaders, and consumers commit the same offsets.
     fn learn(&mut self, event: EventId, at: Time, node: NodeId, fact: &Fact<'_>, known: Known<'_>) -> bool {
         let Known { nodes, ledger } = known;
         if let Fact::Note(note) = fact {
@@ -359,8 +367,8 @@ impl Recorder {
         true
     }
 
-    /// Adds the line for a fact, if its zoom level is recorded. Returns the partition whose table should follow the
-    /// line.
+    /// Adds the line for a trace event, if its level of detail is recorded. Returns the partition whose replica table
+    /// should follow the line.
     fn add_line_for(
         &mut self,
         moment: Moment,
@@ -369,11 +377,13 @@ impl Recorder {
         is_news: bool,
         Known { nodes, ledger }: Known<'_>,
     ) -> Option<TopicPartition> {
-        // A fact reported before the node handles the event sees the state that the previous event left.
+        // A trace event that is reported before the node handles the simulator event sees the state that the previous
+        // simulator event left.
         let before = EventId(moment.event.0.saturating_sub(1));
         let as_of = if fact.is_before_step() { before } else { moment.event };
         let many = self.lanes.many(as_of, nodes);
-        // A ZooKeeper note is always formatted, because it may be the cause of the next violation.
+        // A diagnostic note of ZooKeeper is always formatted, because it may show the cause of the next property
+        // violation.
         let is_cause = matches!(fact, Fact::Note(Note::ZooKeeper(_)));
         let closest = if is_cause { Zoom::Effects } else { self.closest };
         let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
@@ -398,7 +408,7 @@ impl Recorder {
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {
         let entries = Arc::make_mut(&mut self.entries);
-        // Similar facts that are adjacent at their zoom level are merged into one line.
+        // Similar trace events are merged into one line if they are adjacent at their level of detail.
         let closer = |entry: &&mut Entry| !matches!(entry, Entry::Line(other) if other.zoom > line.zoom);
         if !line.items.is_empty()
             && !line.once
@@ -424,7 +434,7 @@ impl Recorder {
             entries.push(Entry::Line(line));
             return;
         }
-        // The more detailed zoom levels print every repeat, so they need all lines stored.
+        // The higher levels of detail print every repetition of a line, so they need all lines stored.
         let has_place =
             kind.filter(|_| line.zoom == Zoom::Story).is_none_or(|kind| self.repeats.judge(kind, &mut line));
         if has_place || self.closest > Zoom::Story {
@@ -437,7 +447,7 @@ impl Recorder {
         self.tables.ask(at, partition, rows);
     }
 
-    /// Adds the pending replica tables to the story.
+    /// Adds the pending replica tables to the run's printed story.
     fn draw(&mut self) {
         for (partition, rows) in self.tables.take() {
             self.push(Entry::Table { partition, rows });
@@ -445,7 +455,7 @@ impl Recorder {
     }
 }
 
-/// Builds the story line for a fact.
+/// Builds the printed line for a trace event.
 fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &Scene<'_>) -> Line {
     let Scene { node, nodes, .. } = *scene;
     let Moment { at, event, cause } = moment;

@@ -1,13 +1,13 @@
-//! Summarizes repeated lines in a story: the first are printed in full, and the rest are counted on the last printed
-//! line.
+//! Summarizes repeated lines in a run's printed story: the first few are printed in full, and the last printed line
+//! shows how many more there were.
 //!
-//! 1. Facts of the same kind count as repeats, whatever partition, record or offset they are about.
+//! 1. Trace events of the same kind count as repetitions, whatever partition, record or offset they are about.
 //! 2. An ongoing condition (a producer whose requests are rejected, a consumer whose commits fail) is printed once,
 //!    with its end time, count and items. It is printed again after a pause that is longer than the earlier pauses.
 //! 3. For every other kind, a step prints the first [`MOST`] lines: to a reader, a thousand partitions that get a
 //!    leader are one event.
 //!
-//! The more detailed zoom levels print every line.
+//! The higher levels of detail print every line.
 
 use super::entry::Line;
 use super::fact::{Fact, MessageEvent};
@@ -18,22 +18,23 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-/// The maximum number of lines of one kind that are printed in full per step.
+/// The maximum number of lines of one kind that are printed in full per scenario step.
 const MOST: u32 = 12;
-/// The maximum number of lines per step for each type of controller event, such as the periodic ones.
+/// The maximum number of printed lines per scenario step for each type of controller event, such as the periodic ones.
 const MOST_ROUTINE: u32 = 2;
 
-/// A line that repeats within this time is counted instead of printed, even if a new step has started.
+/// A line that repeats within this time is counted instead of printed, even if a new scenario step has started.
 const REPEAT_WINDOW: Micros = Micros(1_000_000);
-/// A line that repeats within this time in the same step is counted instead of printed.
+/// A line that repeats within this time in the same scenario step is counted instead of printed.
 const REPEAT_WINDOW_IN_STEP: Micros = Micros(10_000_000);
 
 /// The maximum number of partitions or items that the summary of a repeated line names.
 const NAMED: usize = 6;
-/// The maximum number of counted repeats that are still stored, for `trial why` to search for causes.
+/// The maximum number of repeated lines that are stored although they are not printed, so that `trial why` can search
+/// them for the causes of a failure.
 const KEPT: usize = 10_000;
 
-/// The category by which facts are grouped as repeats.
+/// The kind of a trace event. Events of the same kind count as repetitions of each other when a run is printed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Kind {
     name: &'static str,
@@ -42,7 +43,8 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// Returns the category of a fact, or `None` if facts like it must always be printed.
+    /// Returns the kind under which a trace event counts as a repetition, or `None` if such events must always be
+    /// printed.
     pub fn of(fact: &Fact<'_>) -> Option<Kind> {
         let kind = |name, detail| Some(Kind { name, detail, most: MOST });
         match fact {
@@ -61,8 +63,8 @@ impl Kind {
     }
 }
 
-/// Returns a subcategory for notes that must be counted separately from others of their kind, such as unclean
-/// elections.
+/// Returns a label that separates a diagnostic note from others of its kind when repetitions are counted, as for
+/// unclean elections.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -75,21 +77,21 @@ fn detail(note: &Note) -> &'static str {
     }
 }
 
-/// The key of an ongoing condition: its kind, the node name, and the text before and after the items.
+/// Identifies a line that keeps repeating: its kind, the node name, and the text before and after its list of items.
 type OngoingKey = (Kind, [String; 3]);
 
-/// The history of an ongoing condition whose line keeps repeating.
+/// The history of a line that keeps repeating because of an ongoing condition, such as a producer's failing requests.
 #[derive(Clone, Debug)]
 struct Ongoing {
     step: u32,
     last: Time,
-    /// The longest pause between two repeats so far.
+    /// The longest pause so far between two repetitions of the line.
     pause: Micros,
-    /// The index of the counter for the repeats, in [`Repeats::others`].
+    /// The index in [`Repeats::others`] of the counter for the line's unprinted repetitions.
     others: usize,
 }
 
-/// The lines of one kind that a step has printed.
+/// The lines of one kind that were printed during the current scenario step.
 #[derive(Clone, Debug)]
 struct Printed {
     step: u32,
@@ -99,21 +101,21 @@ struct Printed {
     others: usize,
 }
 
-/// A summary of the repeats of a line that are counted instead of printed.
+/// A summary of the repetitions of a line that are counted instead of printed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct RepeatSummary {
-    /// The number of repeats.
+    /// The number of times that the line was repeated without being printed.
     pub count: u64,
-    /// The time of the last repeat.
+    /// The time at which the line was last repeated.
     pub until: Time,
-    /// The node name of the printed line. `elsewhere` says whether some repeats come from other nodes.
+    /// The node name of the printed line. `elsewhere` says whether other nodes also repeated the line.
     by: Arc<str>,
     pub(super) elsewhere: bool,
-    /// The number of unnamed records that the line and its repeats are about.
+    /// The number of unnamed records that the line and its repetitions are about.
     pub records: u64,
-    /// The first few partitions that the repeats are about.
+    /// The first few partitions that the line's repetitions are about.
     pub partitions: Few<TopicPartition>,
-    /// The first few items, such as record names, that the repeats are about.
+    /// The first few items, such as record names, that the line's repetitions are about.
     pub items: Few<String>,
 }
 
@@ -149,7 +151,7 @@ impl<T: PartialEq + Clone + Display> Few<T> {
     }
 }
 
-/// Tracks the repeated lines of a story.
+/// Tracks the repeated lines in a run's printed story.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Repeats {
     ongoing_by_key: BTreeMap<OngoingKey, Ongoing>,
@@ -160,18 +162,18 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// Starts a new step or author's remark, after which repeated lines are printed again.
+    /// Starts a new scenario step or author's remark, after which repeated lines are printed again.
     pub fn begin_step(&mut self) {
         self.step += 1;
     }
 
-    /// Returns the summary of the repeats that are counted on `line`, if there are any.
+    /// Returns the summary of the unprinted repetitions of `line`, if there are any.
     pub fn beside(&self, line: &Line) -> Option<&RepeatSummary> {
         self.others.get(line.others?).filter(|others| others.count + others.records > 0)
     }
 
-    /// Marks `line` either as a counted repeat or as a printed line on which later repeats are counted. Returns whether
-    /// the line should be stored.
+    /// Marks `line` either as a repetition that is only counted, or as a printed line that will show the count of its
+    /// later repetitions. Returns whether the line should be stored.
     pub fn judge(&mut self, kind: Kind, line: &mut Line) -> bool {
         let key = line.once.then(|| (kind, [line.who.clone(), line.before.clone(), line.after.clone()]));
         let ongoing = key.as_ref().and_then(|key| self.ongoing_by_key.get(key));
@@ -182,7 +184,7 @@ impl Repeats {
             going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.print_in_full(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
-        // A printed line lists only the partitions and items of repeats that have the same node and text.
+        // A printed line lists the partitions and items only of those repetitions that have the same node and text.
         if line.once && (line.others.is_some() || going_on.is_some() && !others.elsewhere) {
             line.of.iter().for_each(|of| others.partitions.add(of));
             line.items.iter().for_each(|item| others.items.add(item));
@@ -202,13 +204,14 @@ impl Repeats {
         !line.is_counted || self.kept <= KEPT
     }
 
-    /// Returns the index of the counter for `kind` if this step has already printed the maximum number of such lines.
+    /// Returns the index of the counter for `kind` if the maximum number of such lines was already printed in this
+    /// scenario step.
     fn too_many(&self, kind: Kind) -> Option<usize> {
         let printed = self.printed.get(&kind)?;
         (printed.step == self.step && printed.cases >= kind.most).then_some(printed.others)
     }
 
-    /// Registers `line` as printed in full. Returns the index of the counter for its repeats.
+    /// Registers `line` as printed in full. Returns the index of the counter for its later repetitions.
     fn print_in_full(&mut self, kind: Kind, line: &mut Line) -> usize {
         let (step, others) = (self.step, self.others.len());
         let cases =
@@ -225,7 +228,8 @@ impl Repeats {
 }
 
 impl Ongoing {
-    /// Returns whether a line at time `at` in `step` continues this condition, and so is counted instead of printed.
+    /// Returns whether a line at time `at` in scenario step `step` belongs to this ongoing repetition, and so is
+    /// counted instead of printed.
     fn is_continued_by(&self, at: Time, step: u32) -> bool {
         let pause = at.since(self.last);
         match self.step == step {

@@ -1,4 +1,4 @@
-//! The table of all replicas of a partition.
+//! The table of all replicas of a partition, as a run's printed story shows it.
 
 use super::names::Names;
 use crate::world::nodes::{Nodes, Status};
@@ -15,7 +15,7 @@ const SHOWN: usize = 9;
 /// The mark for the last stable offset in a log's table row. `read_committed` consumers stop there.
 pub const LAST_STABLE: &str = "~";
 
-/// Returns the lanes of a story for the given partitions: one status character per broker, separated by spaces.
+/// Returns the broker status columns for the given partitions: one character per broker, separated by spaces.
 #[deprecated(since = "0.1.1", note = "use `Line::lanes` of a recorded line")]
 pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
     let mut sorted = focus.to_vec();

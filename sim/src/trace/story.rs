@@ -1,5 +1,6 @@
-//! Lays out the story of a run: a heading per step, a lane per broker, one line per fact with the deciding rule on the
-//! right, replica tables, violations where they happened, and the audit at the end.
+//! Lays out the printed story of a run: a heading per scenario step, a status column per broker, one line per trace
+//! event with the release-dependent rule that decided it on the right, replica tables, violations where they happened,
+//! and the final state of every record at the end.
 
 use super::Zoom;
 use super::audit_lines::audit;
@@ -16,7 +17,7 @@ use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-/// The inputs for printing a story.
+/// The inputs for printing the story of a run.
 pub struct StoryInput<'a> {
     /// The scenario's title.
     pub title: &'a str,
@@ -24,12 +25,13 @@ pub struct StoryInput<'a> {
     pub about: &'a [String],
     /// The release, as it is printed.
     pub era: String,
-    /// The rules that the scenario is about, as pairs of name and value. The header also lists the rules that decided
-    /// something.
+    /// The release-dependent rules that the scenario is about, as pairs of name and value. The printed header also
+    /// lists the rules that decided some behaviour in the run.
     pub rules: Vec<(String, String)>,
     /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// Extra lines of the heading: the set-up, then each neighbouring release with a different outcome and the reason.
+    /// Extra lines of the printed header: the cluster's set-up, then each neighbouring release in which the scenario
+    /// ends differently, and why.
     pub otherwise: Vec<String>,
     /// The recorder that holds the entries of the run.
     pub recorder: &'a Recorder,
@@ -49,13 +51,13 @@ pub struct Ending<'a> {
     pub audit: &'a Audit,
     /// The longest time that a producer waited for an acknowledgement, and the partition concerned.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// The lines of the verdict.
+    /// The lines that state the result of the run.
     pub verdict: &'a [String],
-    /// The scenario's lesson, if it has one.
+    /// The sentence that says what the scenario teaches (`lesson`), if it has one.
     pub lesson: Option<&'a str>,
 }
 
-/// Returns the width of a story: slightly less than the page, so that no terminal wraps its lines.
+/// Returns the line width of a run's printed story: slightly less than the page, so that no terminal wraps its lines.
 pub(super) fn width() -> usize {
     page() - 2
 }
@@ -64,7 +66,7 @@ const MOST_TABLES: usize = 8;
 /// The longest wait for an acknowledgement is reported only if it is at least this long.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// Formats a story as text.
+/// Formats the story of a run as text.
 pub fn tell(telling: &StoryInput<'_>) -> String {
     let paint = Paint { color: telling.color };
     let mut out = String::new();
@@ -79,7 +81,7 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
         begins.map_or(String::new(), |node| format!("  {} is the controller", telling.nodes.name(node)));
     let (unit, ids) = columns.head(&brokers);
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
-    // The headings of consecutive steps that have no entries between them.
+    // The headings of consecutive scenario steps that have nothing printed between them.
     let mut steps: Vec<&str> = Vec::new();
     // The time of the last printed line. A step's lines can be a few microseconds later than the event at which a
     // violation is found, and the printed time must not go backwards.
@@ -145,22 +147,22 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
     out
 }
 
-/// The replica tables of a story that are worth printing.
+/// The replica tables of a run that are worth printing.
 struct Shown {
     /// Whether there are several partitions, in which case each table must name its partition.
     many: bool,
-    /// The indexes of the printed tables among the story's entries.
+    /// The indexes of the printed replica tables among the recorded entries.
     tables: BTreeSet<usize>,
     /// The number of tables left out of a consecutive group, keyed by the index of the group's last printed table.
     more: BTreeMap<usize, usize>,
 }
 
 impl Shown {
-    /// Selects the tables to print. From each group of consecutive tables it takes those with named records and, if
-    /// there are any, also those with unnamed records.
+    /// Selects the replica tables to print. From each group of consecutive tables, selects those with named records.
+    /// Tables with only unnamed records are selected only if the group also has a table with named records.
     fn of(telling: &StoryInput<'_>) -> Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
-        // Lines that are not printed at this zoom level do not separate consecutive tables.
+        // Lines that are not printed at this level of detail do not separate consecutive replica tables.
         let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
             Entry::Line(line) => is_printed(line, telling.zoom),
             _ => true,
@@ -192,8 +194,8 @@ fn is_table(entry: &Entry) -> bool {
     matches!(entry, Entry::Table { .. })
 }
 
-/// Returns whether a table is not worth printing: it has only unnamed records, or it is empty and the story has several
-/// partitions.
+/// Returns whether a replica table is not worth printing: it has only unnamed records, or it is empty and the run has
+/// several partitions.
 fn is_uninformative(rows: &[[String; 4]], many: bool) -> bool {
     let unnamed = |cell: &str| cell.starts_with('#') || ["|", LAST_STABLE, "…"].contains(&cell);
     let bare = rows.iter().flat_map(|row| row[3].split_whitespace()).all(unnamed);
@@ -201,7 +203,7 @@ fn is_uninformative(rows: &[[String; 4]], many: bool) -> bool {
     bare && (many || traffic)
 }
 
-/// Writes the headings of consecutive steps that have no entries between them, as many per line as fit.
+/// Writes the headings of consecutive scenario steps that have nothing printed between them, as many per line as fit.
 fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     let room = width() - 3;
     let mut lines: Vec<String> = Vec::new();
@@ -222,8 +224,8 @@ fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     }
 }
 
-/// Returns whether the story asks the reader a question. The description is then printed last, so that it does not
-/// reveal the answer.
+/// Returns whether the scenario's author asks the reader a question. The scenario's description is then printed last,
+/// so that it does not reveal the answer.
 fn asks(telling: &StoryInput<'_>) -> bool {
     let entries = telling.recorder.entries().iter();
     entries.into_iter().any(|entry| matches!(entry, Entry::Words { voice: Voice::Asks, .. }))

@@ -1,11 +1,12 @@
-//! Pending replica tables. A table is delayed briefly, so that changes that are close in time share one table.
+//! Replica tables that are waiting to be printed. A table is delayed briefly, so that changes that are close in time
+//! share one table.
 
 use super::SAME_MOMENT;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use std::collections::BTreeMap;
 
-/// Broker, role, epoch and log of each replica.
+/// The rows of a replica table: the broker, role, leader epoch and log of each replica.
 pub type Rows = Vec<[String; 4]>;
 
 /// The pending replica tables, and the last table printed for each partition.

@@ -1,4 +1,5 @@
-//! Tests that stories stay readable: ongoing conditions are printed once, and repeated lines are summarized.
+//! Tests that the printed story of a run stays readable: ongoing conditions are printed once, and repeated lines are
+//! summarized.
 
 use super::Zoom;
 use super::layout::PAGE;
@@ -8,10 +9,10 @@ use crate::scenario::run::run;
 use crate::scenario::source::Source;
 use crate::scenario::validate::validate;
 
-/// The maximum number of lines in a scenario's story.
+/// The maximum number of lines in the printed story of a run.
 const LONGEST: usize = 150;
 
-/// Runs a scenario in its only release and returns the story, after checking its width and length.
+/// Runs a scenario in its only release and returns the printed story of the run, after checking its width and length.
 fn story_of(text: &str) -> String {
     let ready = validate(parse(Source::of("test.json", text)).unwrap(), None, &[]).unwrap();
     let result = run(&ready, &ready.eras[0], 0, true).unwrap();
@@ -119,7 +120,8 @@ fn control_characters_in_a_title_are_escaped() {
     assert!(story.starts_with(r"clear\u001b[2J verdict: holds"), "{story}");
 }
 
-/// Returns the story in which the step `how` takes down the leader of three replicas, and a record is then produced.
+/// Returns the printed story of a run in which the step `how` takes down the leader of three replicas, and a record is
+/// then produced.
 fn a_leader_is_gone(how: &str) -> String {
     story_of(&format!(
         r#"{{

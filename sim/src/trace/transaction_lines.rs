@@ -1,4 +1,5 @@
-//! Story lines for transactions: requests, responses, tool output and the coordinator's notes.
+//! The lines that a run's printed story has for transactions: requests, responses, tool output and the coordinator's
+//! diagnostic notes.
 
 use super::Zoom;
 use super::lines::{Wording, plain};
@@ -18,7 +19,7 @@ use kafka::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkers
 use kafka::note::TransactionNote;
 use kafka::transaction::records::TransactionState;
 
-/// Formats a producer id and epoch for a story.
+/// Formats a producer id and producer epoch for printing.
 pub(super) fn producer((id, epoch): ProducerIdAndEpoch) -> String {
     format!("producer id {id}, epoch {epoch}")
 }
@@ -136,7 +137,7 @@ fn thrown(error: ClientError, era: &Era) -> String {
     }
 }
 
-/// Returns the story line for a coordinator's note about a transactional id.
+/// Returns the printed line for a transaction coordinator's diagnostic note about a transactional id.
 pub(super) fn note(id: &str, note: &TransactionNote) -> Wording {
     let all = |partitions: &[TopicPartition]| joined(partitions.iter().map(ToString::to_string));
     let text = match note {

@@ -1,6 +1,7 @@
-//! Partitions that a stable group subscribes to, but has assigned to none of its members.
+//! Finds partitions that a stable group subscribes to, but has assigned to none of its members.
 //!
-//! In that state no client waits for a response and no error is reported, so no other story line would mention them.
+//! In that state no client waits for a response and no error is reported, so no other line of the run's printed story
+//! would mention these partitions.
 
 use super::group_lines::member_on;
 use super::layout::few;
@@ -12,8 +13,8 @@ use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns one wait for each group and topic with unassigned partitions, attributed to the first member that subscribes
-/// to the topic.
+/// Returns one `Wait` to print for each group and topic with unassigned partitions, attributed to the first member that
+/// subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {

@@ -1,4 +1,5 @@
-//! Story lines for clients that wait for a long time: what they wait for, and why it does not arrive.
+//! The lines that a run's printed story has for clients that wait for a long time: what they wait for, and why it does
+//! not arrive.
 //!
 //! All clients are checked every second. A wait that lasts for [`LONG`] is reported once, if its reason is known: a
 //! machine that is off, a paused process, a cut network link, a held message, a partition with no eligible leader, or a
@@ -18,11 +19,11 @@ use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
 
-/// The minimum duration of a wait that gets a story line.
+/// A client's wait is printed only if it lasts at least this long.
 const LONG: Micros = Micros(3_000_000);
 const NETWORK_CUT: &str = "the network between them is cut";
 
-/// The interval at which clients are checked for waits.
+/// The interval at which the simulator checks what each client is waiting for.
 const PERIOD: Micros = Micros(1_000_000);
 
 /// Tracks what each client is waiting for, and since when.
@@ -30,14 +31,14 @@ const PERIOD: Micros = Micros(1_000_000);
 pub(super) struct Waits {
     due: Time,
     since: BTreeMap<(NodeId, Awaited), Since>,
-    /// The waits of members whose group has left partitions of a topic unassigned.
+    /// Since when each group member has been waiting because its group has left partitions of a topic unassigned.
     unowned: BTreeMap<(NodeId, Topic), Since>,
 }
 
 #[derive(Clone, Debug)]
 struct Since {
     began: Time,
-    /// The reason that was last reported for this wait.
+    /// The reason that was last printed for why the client is waiting.
     told: Option<String>,
 }
 
@@ -47,7 +48,7 @@ impl Waits {
         self.due <= now
     }
 
-    /// Checks all clients. Returns the waits that should get a story line now.
+    /// Checks what all clients are waiting for. Returns the waits that should be printed at this time.
     pub fn look(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
         let now = nodes.now;
         self.due = now + PERIOD;
@@ -66,8 +67,8 @@ impl Waits {
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
-                // Report every new reason for a coordinator or metadata wait: no other line shows that a group has no
-                // coordinator, or that a topic has been created.
+                // When a client waits for a coordinator or for metadata, print every new reason: no other line shows
+                // that a group has no coordinator, or that a topic has been created.
                 if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
