@@ -1,4 +1,4 @@
-//! The fault budget: limits a plan to the damage that Kafka's durability guarantee covers.
+//! The fault budget: limits a random fault plan to the damage that Kafka's durability guarantee covers.
 //!
 //! Kafka guarantees that a record acknowledged by the whole ISR survives the failure of fewer than
 //! `min.insync.replicas` machines. Processes may be killed and restarted any number of times. A machine that loses its
@@ -12,7 +12,7 @@ use crate::scenario::step::{Fault, Step};
 use crate::scenario::words::Role;
 use std::collections::BTreeSet;
 
-/// Tracks how many machines a run may still damage.
+/// Tracks how many more machines may lose their page cache or have their disk damaged in a run.
 #[derive(Clone, Debug)]
 pub struct Budget {
     most: usize,
@@ -20,7 +20,7 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Creates the budget for a cluster. With `beyond`, every broker may be damaged.
+    /// Creates the budget of machines that faults may damage. With `beyond`, every broker may be damaged.
     pub fn new(shape: &Shape, beyond: bool) -> Budget {
         let most = if beyond { shape.brokers } else { shape.min_isr - 1 };
         Budget { most: most as usize, spent: BTreeSet::new() }
@@ -39,7 +39,7 @@ impl Budget {
     }
 }
 
-/// Returns the names of the machines that a plan damages.
+/// Returns the names of the machines that a random fault plan damages.
 pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
     let mut damaged = BTreeSet::new();
     collect_damaged(&scenario.steps, &mut damaged);

@@ -20,25 +20,26 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of rounds in a burst.
+/// The maximum number of rounds in a burst of faults. Each round has [`ACTS`] actions.
 const MOST_ROUNDS: u64 = 4;
 
-/// The number of actions in a round: delayed messages, a write, a leader change and another write.
+/// The number of actions in one round of a burst of faults: delayed messages, a write, a leader change and another
+/// write.
 const ACTS: u32 = 4;
 
-/// The number of action indexes reserved for each burst.
+/// The number of action indexes reserved for each burst of faults. An action's index selects its random values.
 const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
-/// The point from which the start time of an action is measured.
+/// The point from which the start time of an action in a burst of faults is measured.
 #[derive(Clone)]
 enum Anchor {
-    /// A fixed time in the plan.
+    /// A fixed point in simulated time.
     Moment(Micros),
     /// The time at which a condition becomes true.
     Happens(Box<Condition>),
 }
 
-/// The state of a burst while it is being generated.
+/// The state of a burst (a sequence of related faults) while it is being generated.
 struct BurstState {
     /// The point from which the start time of the next action is measured.
     anchor: Anchor,
@@ -55,7 +56,7 @@ struct BurstState {
     planned: Vec<Planned>,
 }
 
-/// The inputs for generating bursts.
+/// The inputs for generating bursts, which are sequences of related faults on one partition.
 pub struct Bursts<'a> {
     /// The source of random values.
     pub draws: &'a Draws,
@@ -63,7 +64,7 @@ pub struct Bursts<'a> {
     pub shape: &'a Shape,
     /// The fault kinds enabled for this run, with their weights.
     pub kinds: &'a [(FaultKind, u32)],
-    /// The index of the partition that the bursts target.
+    /// The index of the partition that the bursts of faults target.
     pub focus: usize,
     /// The broker that most of the faults target.
     pub victim: i32,
@@ -72,7 +73,7 @@ pub struct Bursts<'a> {
 }
 
 impl Bursts<'_> {
-    /// Generates the `number`-th burst.
+    /// Generates the steps of the `number`-th burst (a sequence of related faults on one partition).
     pub fn draw(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
         let draw = self.draws.about(Purpose::Burst, number);
         let (anchor, epoch) = self.anchor(draw, number);
@@ -110,7 +111,8 @@ impl Bursts<'_> {
         burst.planned
     }
 
-    /// Undoes, one after the other, the faults whose rounds have run out, or all faults if `all` is set.
+    /// Undoes, one after the other, the faults of a burst that have lasted their number of rounds, or all of its faults
+    /// if `all` is set.
     fn undo_faults(&self, burst: &mut BurstState, all: bool) {
         for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
             if rounds == 0 || all {
@@ -122,7 +124,8 @@ impl Bursts<'_> {
         }
     }
 
-    /// Adds a fault of this family to the burst, if the run has a fault kind of that family.
+    /// Adds a fault of the given [`Family`] (such as message delays or leader changes) to the burst, if the run has
+    /// such a fault kind enabled.
     fn fault(
         &self,
         burst: &mut BurstState,
@@ -148,7 +151,7 @@ impl Bursts<'_> {
         let mut drawing = Drawing::new(self.shape, draw, format!("b{index}"), about);
         drawing.make(kind, budget);
         let mut planned = std::mem::take(&mut drawing.planned);
-        // The fault may last for several rounds. In that case the burst holds back the steps that undo it.
+        // The fault may last for several rounds of the burst. In that case the steps that undo the fault are postponed.
         let mut held: BTreeMap<Micros, Vec<Step>> = BTreeMap::new();
         if act.one_in(4, 2) {
             let (ends, begins): (Vec<Planned>, Vec<Planned>) =
@@ -190,7 +193,7 @@ impl Bursts<'_> {
         burst.offset = Micros::ZERO;
     }
 
-    /// Adds a write to the burst. The next action may wait for its acknowledgement.
+    /// Adds a producer write to the burst of faults. The next action may wait for the write to be acknowledged.
     fn write(&self, burst: &mut BurstState, index: u32) {
         let act = self.draws.about(Purpose::Act, index);
         burst.offset = burst.offset + self.gap(act, 0);
@@ -208,7 +211,7 @@ impl Bursts<'_> {
         }
     }
 
-    /// Returns a step that produces records at a steady rate during the burst.
+    /// Returns a step that produces records at a steady rate during the burst of faults.
     fn stream(&self, draw: Draw, number: u32) -> Step {
         let mut step = produce(self.shape, draw.up_to(7, 7) as usize, self.focus);
         let letter = char::from(b'p' + number as u8);
@@ -217,7 +220,8 @@ impl Bursts<'_> {
         Step::Produce(step)
     }
 
-    /// Schedules steps after the current anchor. Returns false if there are no steps or no time is left for them.
+    /// Schedules steps relative to the burst's current reference time or event ([`Anchor`]). Returns false if there are
+    /// no steps or no time is left for them.
     fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
         let anchored = self.anchored(&burst.anchor, burst.offset, steps);
         let any = !anchored.is_empty();
@@ -229,7 +233,8 @@ impl Bursts<'_> {
         &self.shape.partitions[self.focus]
     }
 
-    /// Chooses where a burst starts. Also returns the leader epoch at that point if no other fault has changed it.
+    /// Chooses the time or event at which a burst of faults starts. Also returns the partition's leader epoch at that
+    /// point, assuming that no other fault has changed the epoch.
     fn anchor(&self, draw: Draw, number: u32) -> (Anchor, i32) {
         let (partition, replicas) = self.focus();
         let of = Partition(*partition);
@@ -261,7 +266,8 @@ impl Bursts<'_> {
         (Anchor::Happens(Box::new(condition)), number as i32 + 1)
     }
 
-    /// Chooses the gap between two actions: about as long as a message, a fetch, a timeout or a session.
+    /// Chooses the gap between two actions of a burst of faults: about as long as a message delay, a fetch, a timeout
+    /// or a session timeout.
     fn gap(&self, draw: Draw, place: usize) -> Micros {
         let session = self.shape.session.0 / 1000;
         let millis = match draw.up_to(place, 9) {
@@ -273,7 +279,8 @@ impl Bursts<'_> {
         Micros(millis * 1000)
     }
 
-    /// Schedules steps relative to an anchor. Steps that start a fault wait only until the end of the fault window.
+    /// Schedules steps relative to a fixed time or an event (`anchor`). Steps that start a fault wait for the event
+    /// only until the period of fault injection ends.
     fn anchored(&self, anchor: &Anchor, offset: Micros, steps: Vec<Planned>) -> Vec<Planned> {
         let condition = match anchor {
             Anchor::Moment(moment) => {
@@ -281,7 +288,8 @@ impl Bursts<'_> {
             }
             Anchor::Happens(condition) => condition,
         };
-        // A step that ends a fault may run after the fault window. A step that starts a fault must run within it.
+        // A step that ends a fault may run after the period of fault injection. A step that starts a fault must run
+        // within that period.
         let begins = steps.iter().filter(|(_, step)| !ends(step)).map(|(after, _)| *after).max();
         let last = offset + begins.unwrap_or(Micros::ZERO) + PATIENCE;
         let Some(within) = self.window.0.checked_sub(last.0).filter(|within| *within > 0) else {

@@ -1,9 +1,9 @@
 //! Faults of KRaft controllers: a controller is killed, paused, partitioned or slowed down, or loses its disk. Faults
 //! affect one controller at a time or a majority at once.
 //!
-//! These faults use their own random draws, so the rest of a plan does not depend on them. A quorum survives any power
-//! loss, because a voter flushes before it acknowledges. It survives disk replacement as long as a majority keep their
-//! disks, and no plan replaces more than that.
+//! These faults use their own random values, so the rest of a random fault plan does not depend on them. A quorum
+//! survives any power loss, because a voter flushes before it acknowledges. It survives disk replacement as long as a
+//! majority keep their disks, and the generated faults always leave a majority with their disks.
 
 use super::draw::{Draw, Draws, Purpose};
 use super::profile::{FaultKind, Profile};
@@ -18,7 +18,7 @@ use crate::scenario::words::{Many, Role, Span};
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// The additional property that is checked at the end of a plan with controller faults.
+/// The additional property that is checked at the end of a random fault plan with controller faults.
 pub const LIVENESS: &str = "metadata-arrives";
 
 /// Chooses the number of controllers (usually three) unless the cluster already specifies it.
@@ -86,7 +86,7 @@ struct ControllerFaultBuilder<'a> {
     steps: Vec<Planned>,
 }
 
-/// The role that stands for all controllers as one end of a link.
+/// Returns the node selector (`Role`) that matches all controllers, for use as one end of a network link.
 fn all() -> Role {
     Role::Node("zookeeper".to_owned())
 }

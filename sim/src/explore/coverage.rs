@@ -1,5 +1,5 @@
-//! The coverage of a search: which notes, deciding rules, fault kinds and partition state transitions occurred in its
-//! trials, and which never occurred.
+//! The coverage of a random search: which notes (reported events), decisions of release rules, fault kinds and
+//! partition state transitions occurred in its trials, and which never occurred.
 
 use super::profile::FaultKind;
 use super::trial::Question;
@@ -85,21 +85,22 @@ impl Moves {
     }
 }
 
-/// The number of trials in which each note, rule, fault kind and partition state transition occurred.
+/// The number of trials in which each note (reported event), release rule, fault kind and partition state transition
+/// occurred.
 #[derive(Clone, Default, Debug)]
 pub struct Coverage {
-    /// The number of trials per note name.
+    /// For each kind of note (an event that a node reports), the number of trials in which it occurred.
     pub notes: BTreeMap<&'static str, u64>,
-    /// The number of trials per rule decision that a note reported.
+    /// For each decision of a release-dependent rule, the number of trials in which a node reported that decision.
     pub decided: BTreeMap<Decided, u64>,
-    /// The number of trials per fault kind.
+    /// For each fault kind, the number of trials that injected it.
     pub faults: BTreeMap<FaultKind, u64>,
-    /// The number of trials per partition state transition.
+    /// For each partition state transition, the number of trials in which it occurred.
     pub moves: BTreeMap<Move, u64>,
 }
 
 impl Coverage {
-    /// Returns the coverage of one trial.
+    /// Returns the coverage of one trial: its reported events, faults and partition state transitions.
     pub fn of(world: &World, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Coverage {
         Coverage {
             notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect(),
@@ -120,7 +121,7 @@ impl Coverage {
         add(&mut self.moves, &other.moves);
     }
 
-    /// Returns the names of the notes that no trial emitted.
+    /// Returns the names of the notes (events that nodes report) that occurred in no trial.
     pub fn silent(&self) -> Vec<&'static str> {
         note_names().filter(|name| !self.notes.contains_key(name)).collect()
     }

@@ -1,25 +1,26 @@
-//! Random draws for generating plans. Each draw depends only on the seed and its address: (purpose, ordinal, place).
+//! Random values for generating fault plans. Each value depends only on the seed and on its address, which consists of
+//! a purpose, an item number (`ordinal`) and an index (`place`).
 //!
-//! Draws are not sequential, so omitting one fault or record does not change any other draw. Only integers are used, so
-//! a seed gives the same plan on every machine.
+//! The values are not sequential, so omitting one fault or record does not change any other value. Only integers are
+//! used, so a seed gives the same plan on every machine.
 
 use crate::kernel::entropy::up_to;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 
-/// The part of a plan that a random draw is used for.
+/// The part of a generated scenario that a random value is used for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u16)]
 pub enum Purpose {
-    /// Brokers, topics, network.
+    /// Random values for the brokers, the topics and the network.
     Shape = 1,
-    /// Settings of brokers.
+    /// Random values for broker settings.
     BrokerSettings = 2,
-    /// Settings of topics.
+    /// Random values for topic settings.
     TopicSettings = 3,
-    /// The replica assignment.
+    /// Random values for the replica assignment.
     Assignment = 4,
-    /// Clients and their settings.
+    /// Random values for the clients and their settings.
     Clients = 5,
     /// The records that producers send.
     Workload = 6,
@@ -27,52 +28,54 @@ pub enum Purpose {
     Kinds = 7,
     /// The times around which faults are concentrated.
     Moments = 8,
-    /// One fault.
+    /// Random values for one fault.
     Fault = 9,
     /// The brokers that are running at the end of the run.
     Core = 10,
     /// The partition that the faults of a run target.
     Focus = 11,
-    /// The start of a burst.
+    /// Random values for the start of a burst of faults.
     Burst = 12,
-    /// One action of a burst.
+    /// Random values for one action in a burst of faults.
     Act = 13,
-    /// A consumer group and its members.
+    /// Random values for a consumer group and its members.
     Group = 14,
-    /// The controllers of a quorum.
+    /// Random values for the controllers of a KRaft quorum.
     Controllers = 15,
-    /// One fault of a quorum controller.
+    /// Random values for one fault of a KRaft controller.
     ControllerFault = 16,
-    /// The metadata log.
+    /// Random values for the snapshot settings of the metadata log.
     Metadata = 17,
-    /// Transactional producers and their steps.
+    /// Random values for transactional producers and their steps.
     Transactions = 18,
     /// An application that consumes, transforms and produces.
     Transforms = 19,
 }
 
-/// The source of all random draws for one seed.
+/// The source of all random values from which the scenario of one seed is generated.
 #[derive(Clone)]
 pub struct Draws(ChaCha8Rng);
 
-/// Keeps the streams of plans apart from those of the kernel under the same seed.
+/// Separates the random number streams that generate scenarios from those that the simulation kernel uses with the same
+/// seed.
 const DOMAIN: u64 = 0x70 << 56;
 
-/// The first stream number used by extras. It is above every [`Purpose`].
+/// The first random number stream for the optional additions to a generated scenario (`extras`). Its number is above
+/// every [`Purpose`].
 const EXTRAS: u16 = 0x1300;
 
 impl Draws {
-    /// Creates the random draws for a seed.
+    /// Creates the source of random values for a seed.
     pub fn new(seed: u64) -> Draws {
         Draws(ChaCha8Rng::seed_from_u64(seed))
     }
 
-    /// Returns the random values for the `ordinal`-th item of this purpose.
+    /// Returns the random values for the `ordinal`-th item of one [`Purpose`], such as the third fault.
     pub fn about(&self, purpose: Purpose, ordinal: u32) -> Draw {
         self.stream(purpose as u16, ordinal)
     }
 
-    /// Returns the random values for part `ordinal` of the extra with number `extra`.
+    /// Returns the random values for part `ordinal` of the optional scenario addition with number `extra`.
     pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
         self.stream(EXTRAS + extra, ordinal)
     }
@@ -90,7 +93,8 @@ impl Draws {
 /// The number of random values in one [`Draw`].
 const WORDS: usize = 24;
 
-/// The random values for one item of a plan, indexed by place. Reading a place twice uses the same value.
+/// The random values for one item of a generated scenario, such as a fault. They are indexed by `place`: reading an
+/// index twice uses the same value.
 #[derive(Copy, Clone, Debug)]
 pub struct Draw([u64; WORDS]);
 
@@ -133,7 +137,7 @@ impl Draw {
         unreachable!("the random value is less than the total weight")
     }
 
-    /// Returns `all` in random order. Uses one place per element, starting at `place`.
+    /// Returns `all` in random order. Uses one random value per element, starting at index `place`.
     pub fn shuffled<T: Clone>(&self, place: usize, all: &[T]) -> Vec<T> {
         let mut left = all.to_vec();
         let mut order = Vec::with_capacity(all.len());

@@ -1,5 +1,5 @@
-//! Generates the faults of a plan: which fault kinds the run uses, when they happen, and the steps that start and end
-//! each fault.
+//! Generates the faults of a random fault plan: which fault kinds the run uses, when they happen, and the steps that
+//! start and end each fault.
 //!
 //! Faults are concentrated around a few points in time, because a single election is harmless but a second election
 //! while messages of the first are still in flight is dangerous. Each `hold` step has a name and is released after a
@@ -25,7 +25,8 @@ use kafka::time::Micros;
 pub fn kinds(draws: &Draws, profile: Profile) -> Vec<(FaultKind, u32)> {
     let draw = draws.about(Purpose::Kinds, 0);
     let all = profile.kinds();
-    // Most runs have few kinds, so that the same combination recurs within the run. Some runs have many.
+    // Most runs enable few fault kinds, so that the same combination of faults recurs within the run. Some runs enable
+    // many.
     let wanted = draw.weighed(0, &[(2u64, 1), (3, 3), (4, 3), (6, 3), (8, 2)]);
     let mut chosen: Vec<(FaultKind, u32)> = Vec::new();
     for number in 0..wanted {
@@ -106,7 +107,8 @@ pub struct Faults<'a> {
 }
 
 impl Faults<'_> {
-    /// Generates the `ordinal`-th fault. Returns its kind and timed steps, or no steps if the budget does not allow it.
+    /// Generates the `ordinal`-th fault. Returns its kind and timed steps, or no steps if the fault would damage more
+    /// machines than `budget` allows.
     pub fn draw(&self, ordinal: u32, budget: &mut Budget) -> (FaultKind, Vec<Planned>) {
         let draw = self.draws.about(Purpose::Fault, ordinal);
         let kind = draw.weighed(0, self.kinds);
@@ -146,7 +148,7 @@ impl Drawing<'_> {
         Micros(millis * 1000)
     }
 
-    /// Chooses a short delay, from 1 ms to 1 s. Uses one place of the draw.
+    /// Chooses a short delay, from 1 ms to 1 s. Uses only the random value at index `place`.
     fn moment(&self, place: usize) -> Micros {
         Micros(self.draw.of(place, &[1, 3, 10, 30, 100, 300, 1_000]) * 1000)
     }
@@ -199,7 +201,7 @@ impl Drawing<'_> {
             self.draw.shuffled(place + 2, &all)
         };
         let (mut one, mut other) = (order[0], order[1]);
-        // Make the target broker one of the two.
+        // Make the broker that most faults target one of the two chosen brokers.
         if let Some(victim) = self.about.victim.filter(|victim| ![one, other].contains(victim)) {
             *(if self.draw.one_in(23, 2) { &mut one } else { &mut other }) = victim;
         }
@@ -258,7 +260,7 @@ impl Drawing<'_> {
         self.later(after, Step::Release(name));
     }
 
-    /// Runs an operator command once the partition has a leader. The plan does not wait for its result.
+    /// Runs an operator command once the partition has a leader. The random fault plan does not wait for its result.
     pub(super) fn operate(&mut self, after: Micros, of: TopicPartition, step: Step) {
         let condition = Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None });
         self.when(after, condition, step);
@@ -269,7 +271,8 @@ impl Drawing<'_> {
         self.later(after, Step::When(when));
     }
 
-    /// Generates the steps of a fault of this kind. Generates nothing if the budget does not allow the fault.
+    /// Generates the steps of a fault of this kind. Generates nothing if the fault would damage more machines than
+    /// `budget` allows.
     pub fn make(&mut self, kind: FaultKind, budget: &mut Budget) {
         let draw = self.draw;
         match kind {
@@ -479,7 +482,7 @@ impl Drawing<'_> {
             }
             FaultKind::SlowDisk => {
                 let at = node(self.broker(4));
-                // With a factor of 1,000, a single broker startup would outlast the run.
+                // The slowdown factor is small: with a factor of 1,000, a single broker startup would outlast the run.
                 let factor = draw.of(6, &[3, 10, 50]);
                 self.now(Step::Disk(DiskStep { at: at.clone(), fault: Fault::Slow(factor) }));
                 self.later(self.lasts(7), Step::Disk(DiskStep { at, fault: Fault::Slow(1) }));

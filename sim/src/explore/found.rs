@@ -1,4 +1,4 @@
-//! Writes failing trials as scenario files: the steps that were executed, with the resulting verdict.
+//! Writes failing trials as scenario files: the steps that were executed, with the failure as the expected result.
 //!
 //! A file is written under a temporary name and then renamed, so it is either complete or absent. An existing file with
 //! different content, whether from another search or from the user, is never overwritten. The directory is checked for
@@ -14,7 +14,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{Error, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The directory to which the plans of failing trials are written.
+/// The directory to which the random fault plans of failing trials are written.
 #[derive(Clone, Debug)]
 pub struct Found {
     directory: PathBuf,
@@ -44,7 +44,7 @@ impl Found {
         probed.map(|()| found).map_err(cannot)
     }
 
-    /// Writes the plan of a failing trial. Returns the path of the file.
+    /// Writes the random fault plan of a failing trial. Returns the path of the file.
     ///
     /// # Errors
     /// If the file cannot be written.
@@ -119,7 +119,8 @@ fn write_in_place(path: &Path, text: &str) -> Result<(), Error> {
     }
 }
 
-/// The end of a chain of symbolic links, which need not exist. For a loop of links, one of the links.
+/// Returns the path at the end of a chain of symbolic links. That path need not exist. For a loop of links, returns one
+/// of the links.
 pub(crate) fn link_target(path: &Path) -> PathBuf {
     /// The maximum number of symbolic links that Linux follows.
     const MOST_LINKS: usize = 40;
@@ -143,14 +144,15 @@ pub fn name(failure: &Failure) -> String {
     format!("{era}-{profile}-{seed}")
 }
 
-/// The replay line of a failing trial. It ends with `fails=` and the first violated property, so that
-/// `trial replay` can tell whether a later version still reproduces this failure.
+/// Returns the `trial replay` command line that reproduces a failing trial. The line ends with `fails=` and the first
+/// violated property, so that `trial replay` can tell whether a later version still reproduces this failure.
 pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     let fails = outcome.fails_by.first().map(|property| format!(" fails={property}"));
     format!("{}{}", failure.line, fails.unwrap_or_default())
 }
 
-/// Returns the executed plan of a failing trial, with a title and `about` lines that give its origin and its failure.
+/// Returns the executed random fault plan of a failing trial, with a title and `about` lines that give its origin and
+/// its failure.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;

@@ -1,4 +1,5 @@
-//! The base cluster of a plan: a generated cluster or the user's own, plus user settings that apply to every plan.
+//! The base cluster of a random fault plan: a generated cluster or the user's own, plus user settings that apply to
+//! every plan.
 //!
 //! 1. From a scenario file, only the cluster is used: brokers, topics, settings, clients, network and disks.
 //! 2. If the cluster lacks a producer or a consumer for the random workload, one is generated. Topics that give only a
@@ -31,7 +32,8 @@ use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::path::Path;
 
-/// The user's cluster and settings on which plans are based. By default there are none and everything is generated.
+/// The user's cluster and settings on which random fault plans are based. By default there are none and everything is
+/// generated.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct BaseCluster {
     /// The user's cluster, from `--cluster`.
@@ -52,7 +54,8 @@ pub struct Own {
 /// The maximum number of partitions that receive the random workload. The other partitions stay idle.
 const BUSY: usize = 10;
 
-/// The number of plans that are sampled to check that a user setting applies to some broker, client or topic.
+/// The number of random fault plans that are sampled to check that a user setting applies to some broker, client or
+/// topic.
 const SAMPLED_PLANS: u64 = 32;
 
 /// Generated settings that define a consumer's role. They are kept when conflicting settings are removed.
@@ -64,16 +67,18 @@ const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
     "partition.assignment.strategy",
 ];
 
-/// The client timeouts that the end of a plan must cover twice over.
+/// The client timeout settings that must fit twice into the recovery time at the end of a generated scenario.
 const WAITS: [(ConfigKind, &[&str]); 2] = [
     (ConfigKind::Producer, &["delivery.timeout.ms", "request.timeout.ms"]),
     (ConfigKind::Consumer, &["request.timeout.ms", "metadata.max.age.ms"]),
 ];
 
-/// The longest timeout of a generated client, in milliseconds. The end of every plan is long enough for it.
+/// The longest timeout of a generated client, in milliseconds. The recovery time at the end of every generated scenario
+/// covers this timeout.
 const DRAWN_WAIT: u64 = 25_000;
 
-/// The maximum extra time for client timeouts at the end of a plan. A trial is stopped after 15 simulated minutes.
+/// The maximum extra time for client timeouts at the end of a random fault plan. A trial is stopped after 15 simulated
+/// minutes.
 const MAX_FINAL_WAIT: Micros = Micros::from_millis(500_000);
 
 impl Own {
@@ -110,7 +115,7 @@ impl Own {
         Ok(own)
     }
 
-    /// Returns the user's cluster, completed with the parts of the generated cluster that a plan needs.
+    /// Returns the user's cluster, completed with the parts of the generated cluster that a random fault plan needs.
     fn with(&self, drawn: Cluster, shape: &mut Shape, draws: &Draws, era: &Era) -> Cluster {
         let mut own = self.cluster.clone();
         shape.brokers = own.brokers.0.0.len() as u32;
@@ -219,7 +224,7 @@ impl BaseCluster {
         self.cluster.is_none() && self.set.is_empty()
     }
 
-    /// Checks that plans can be generated from this cluster and these settings.
+    /// Checks that random fault plans can be generated from this cluster and these settings.
     ///
     /// # Errors
     /// If a setting is invalid, or applies to no broker, client or topic.
@@ -265,13 +270,14 @@ impl BaseCluster {
         notes
     }
 
-    /// Returns the cluster of a plan and its [`Shape`].
+    /// Returns the cluster of a random fault plan and its [`Shape`].
     pub(super) fn build_cluster(&self, draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         if self.is_drawn() {
             return cluster(draws, era, profile);
         }
         let mut left = self.clone();
-        // Drop the settings of clients, brokers or topics that this plan does not have.
+        // Drop the user's settings that apply to clients, brokers or topics which this generated scenario does not
+        // have.
         while !left.set.is_empty() {
             match left.try_build(draws, era, profile) {
                 Ok(built) => return built,
@@ -415,7 +421,7 @@ fn enough_replicas(built: &mut Cluster, era: &Era, shape: &mut Shape) {
     }
 }
 
-/// Updates `shape` from the settings of the final cluster.
+/// Updates the cluster summary `shape` from the settings of the final cluster.
 fn update_shape(built: &Cluster, era: &Era, shape: &mut Shape) {
     let of_brokers = |name: &str| number(&built.settings, ConfigKind::Broker, era, name);
     let time = |name: &str, known: Micros| of_brokers(name).map_or(known, millis);
@@ -525,7 +531,8 @@ mod tests {
                 assert_eq!(cluster.topics.get("orders").unwrap().assignment.as_ref().unwrap().len(), 12);
                 assert_eq!(cluster.clients.get("producer-1"), own.cluster.clients.get("producer-1"));
                 assert!(cluster.clients.get("consumer-1").is_some(), "one consumer reads all partitions");
-                // The replay line regenerates the plan, even if the file name contains a space.
+                // The printed `trial replay` line regenerates the scenario, even if the name of the cluster file
+                // contains a space.
                 let line = question.line(seed, &drawn).to_string();
                 let asked = crate::explore::line::read(&[line]).unwrap();
                 assert_eq!(asked.question.plan(seed).0.scenario, drawn.scenario);

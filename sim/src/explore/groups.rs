@@ -1,4 +1,4 @@
-//! The consumer group of a plan: its members, their settings, and their faults.
+//! The consumer group of a random fault plan: its members, their settings, and their faults.
 //!
 //! All members belong to one group. Some settings are chosen per group and others per member. The last member
 //! subscribes to all topics of the plan. The other members do too, except in some plans where they omit one topic.
@@ -24,14 +24,14 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// The additional properties that are checked at the end of a plan with a consumer group.
+/// The additional properties that are checked at the end of a random fault plan with a consumer group.
 pub const LIVENESS: [&str; 2] = ["group-converges", "consumer-progress"];
 
 /// The largest `max.poll.interval.ms` of a member.
 const LONGEST_POLL: u64 = 20_000;
 
-/// The extra time at the end of a plan with a group: enough for dead members to time out, for the others to rejoin, and
-/// for the liveness properties to be checked.
+/// The extra time at the end of a random fault plan with a group: enough for dead members to time out, for the others
+/// to rejoin, and for the liveness properties to be checked.
 pub const PATIENCE: Micros = Micros::from_millis(2 * LONGEST_POLL as i64 + 60_000);
 
 /// The assignors, each with the first release that has it. A client of an earlier release rejects the assignor.
@@ -203,7 +203,7 @@ impl Drawing<'_> {
     }
 }
 
-/// How long the end of a plan waits for members to rejoin before it produces the last records.
+/// How long the end of a random fault plan waits for members to rejoin before it produces the last records.
 const JOINED: Span = Span(Micros(30_000_000));
 
 /// Returns the steps that make all members run and process quickly again. Each partition then gets one more record,

@@ -1,5 +1,5 @@
-//! The replay line, from which a trial is generated again: `trial replay era=2.8.0 profile=elections seed=4711
-//! version=0.1.0 plan=0123456789abcdef`.
+//! The replay line, a command line that generates a trial again:
+//! `trial replay era=2.8.0 profile=elections seed=4711 version=0.1.0 plan=0123456789abcdef`.
 //!
 //! One version of Trial generates the same plans on every machine. The line includes the version and the plan hash. A
 //! version that generates a different plan refuses to run it, and points to the file in `found/`, which still runs.
@@ -17,16 +17,16 @@ use kafka::era::Release;
 use std::fmt;
 use std::path::Path;
 
-/// A replay line: everything that identifies a trial.
+/// A replay line: the `trial replay` command line with everything that is needed to generate a trial again.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Line {
     /// The Kafka release.
     pub era: Release,
     /// The fault profile.
     pub profile: Profile,
-    /// The seed from which the plan is generated.
+    /// The seed from which the random fault plan is generated.
     pub seed: u64,
-    /// The rule overrides.
+    /// The release-dependent rules that are overridden, with their values.
     pub rules: Vec<Override>,
     /// The properties whose violation fails the trial. Empty means all properties.
     pub properties: Vec<String>,
@@ -34,9 +34,9 @@ pub struct Line {
     pub cluster: Option<String>,
     /// The settings given with `--set`.
     pub set: Vec<Given>,
-    /// The version of Trial that generated the plan.
+    /// The version of Trial that generated the random fault plan.
     pub version: String,
-    /// The hash of the plan.
+    /// The hash of the random fault plan.
     pub plan: u64,
 }
 
@@ -80,11 +80,11 @@ fn unescape_word(word: &str) -> String {
 pub struct Asked {
     /// The parameters of the search.
     pub question: Question,
-    /// The seed from which the plan is generated.
+    /// The seed from which the random fault plan is generated.
     pub seed: u64,
-    /// The version of Trial that generated the plan.
+    /// The version of Trial that generated the random fault plan.
     pub version: Option<String>,
-    /// The hash of the plan.
+    /// The hash of the random fault plan.
     pub plan: Option<u64>,
 }
 
@@ -178,13 +178,14 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 }
 
 impl Asked {
-    /// Returns the search parameters, with fixed timer phases if the line's plan hash is that of such a plan.
+    /// Returns the search parameters for this replay line. Timer start offsets (`phases`) are fixed instead of random
+    /// if the line's plan hash belongs to a scenario that was generated that way.
     pub fn question_of_its_time(&self) -> Question {
         Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
 
-    /// Returns the plan, ready to run. If the line has a plan hash, this is the plan with that hash from any generation
-    /// of the plan generator. Otherwise it is the plan of the newest generation.
+    /// Returns the generated scenario of this replay line, ready to run. If the line has a plan hash, the scenario is
+    /// the one with that hash from any version of the generator. Otherwise the newest generator is used.
     pub fn plan_of_its_time(&self) -> (Drawn, ValidScenario) {
         let named = self.plan.and_then(|wanted| {
             let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
@@ -223,7 +224,8 @@ impl Asked {
     }
 }
 
-/// The property that a line names with `fails=`: the trial violated it when the line was printed.
+/// Returns the property that a replay line names with `fails=`. The trial violated that property when the line was
+/// printed.
 pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
     let words = words.iter().flat_map(|word| word.split_whitespace());
     words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))

@@ -1,13 +1,13 @@
-//! Makes some plans for KRaft clusters take metadata log snapshots early.
+//! Makes the KRaft clusters of some generated scenarios take metadata log snapshots early.
 //!
-//! These settings use their own random draws, so the rest of a plan does not depend on them.
+//! These settings use their own random values, so the rest of the scenario does not depend on them.
 
 use super::draw::{Draws, Purpose};
 use super::settings::set;
 use crate::scenario::cluster::Cluster;
 
-/// In some plans, makes controllers and brokers snapshot the metadata every few seconds and delete the older log. By
-/// default a snapshot is taken once an hour.
+/// In some random fault plans, makes controllers and brokers snapshot the metadata every few seconds and delete the
+/// older log. By default a snapshot is taken once an hour.
 pub(super) fn snapshots(draws: &Draws, cluster: &mut Cluster) {
     let draw = draws.about(Purpose::Metadata, 0);
     if !draw.one_in(0, 3) {

@@ -30,18 +30,18 @@ use kafka::era::Era;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// A generated plan and facts about its content.
+/// A randomly generated scenario, with its fault kinds and the step at which its final phase starts.
 #[derive(Clone, Debug)]
 pub struct Drawn {
-    /// The plan as a scenario.
+    /// The generated scenario.
     pub scenario: Scenario,
-    /// The fault kinds that the plan contains.
+    /// The fault kinds that the random fault plan contains.
     pub kinds: BTreeSet<FaultKind>,
     /// The index of the first step of the final phase, which heals the faults.
     pub settles_at: usize,
 }
 
-/// Generates the plan of a seed, for an era with the given rule overrides.
+/// Generates the random fault plan of a seed, for a Kafka release (`era`) with the given rule overrides.
 pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
     draw_on(&BaseCluster::default(), era, rules, profile, seed)
 }
@@ -51,26 +51,26 @@ pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Pro
     draw_as(ground, era, rules, profile, Generation::NEWEST, seed)
 }
 
-/// The generations of the plan generator, oldest first, each named after what it added. Older generations are kept so
-/// that a replay line of an earlier version still finds its plan.
+/// The versions of the scenario generator, oldest first, each named after what it added. Older versions are kept so
+/// that a `trial replay` line printed by an earlier version of Trial still generates the same scenario.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Generation {
-    /// Faults of brokers and clients.
+    /// The first generator version, with faults of brokers and clients.
     Brokers,
-    /// Faults of the controllers of a quorum.
+    /// The generator version that added faults of KRaft controllers.
     Controllers,
-    /// Early snapshots of the metadata log.
+    /// The generator version that added early snapshots of the metadata log.
     MetadataLog,
-    /// Transactions in the profiles `clients` and `everything`.
+    /// The generator version that added transactions to the profiles `clients` and `everything`.
     Transactions,
-    /// Applications that `transform`.
+    /// The generator version that added consume-transform-produce applications (`transform`).
     Transforms,
-    /// All other verbs and client options (`extras`).
+    /// The generator version that added all other step types and client options (`extras`).
     Extras,
 }
 
 impl Generation {
-    /// All generations, newest first.
+    /// All versions of the scenario generator, newest first.
     pub(super) const ALL: [Generation; 6] = [
         Generation::Extras,
         Generation::Transforms,
@@ -80,7 +80,7 @@ impl Generation {
         Generation::Brokers,
     ];
 
-    /// The generation of new plans.
+    /// The generator version that new scenarios are generated with.
     pub(super) const NEWEST: Generation = Generation::ALL[0];
 }
 
@@ -120,7 +120,7 @@ pub(super) fn draw_as(
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
     let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);
-    // The target broker is the initial leader at least half of the time.
+    // In at least half of the runs, the broker that most faults target is the initial leader of the target partition.
     let (_, replicas) = &shape.partitions[focus];
     let victim = if about.one_in(3, 2) { replicas[0] } else { about.of(4, replicas) };
     let (shape_of, kinds_of) = (&shape, kinds.as_slice());
@@ -128,7 +128,7 @@ pub(super) fn draw_as(
         let bursts = Bursts { draws: &draws, shape: shape_of, kinds: kinds_of, focus, victim, window };
         planned.extend(bursts.draw(number, &mut budget, &mut had));
     }
-    // A plan with bursts has fewer individual faults.
+    // A scenario with bursts of related faults gets fewer individual faults.
     let count = if bursts == 0 { amount.between(0, 2, 9) } else { amount.between(0, 0, 4) };
     let close = about.one_in(2, 2);
     let about = About { focus: close.then_some(focus), victim: close.then_some(victim) };
@@ -162,7 +162,8 @@ pub(super) fn draw_as(
     let settles_at = steps.len();
     let mut last = settle::settle(&draws, &shape, &steps);
     let mut in_force = settle::liveness(&shape);
-    // Insert before the final wait for the cluster to recover. Clients have been restarted by then.
+    // Insert the cleanup steps of the optional additions before the final wait for the cluster to recover. Clients have
+    // been restarted by then.
     last.splice(last.len() - 1..last.len() - 1, settle_extras);
     if has_controller_faults {
         last.splice(0..0, controllers::settle(&cluster, &shape));
@@ -172,7 +173,8 @@ pub(super) fn draw_as(
     steps.extend(ground.rest(&cluster, era));
     let scenario = Scenario {
         schema: None,
-        // The title is part of the plan hash in replay lines, so it must not change.
+        // The title is part of the scenario hash that `trial replay` lines contain (`plan=`), so the title must not
+        // change.
         title: format!("Drawn: {era}, {profile}, seed {seed}"),
         lesson: None,
         about: Vec::new(),
@@ -213,7 +215,7 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     steps
 }
 
-/// Returns the hash of a plan's text. `may_miss` is excluded, because it is set in every plan.
+/// Returns the hash of a random fault plan's text. `may_miss` is excluded, because it is set in every plan.
 pub fn hash(plan: &Scenario) -> u64 {
     let plan = Scenario { may_miss: false, ..plan.clone() };
     xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())

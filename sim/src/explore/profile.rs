@@ -126,7 +126,8 @@ pub enum FaultKind {
     LateInQuorum,
 }
 
-/// A category of fault kinds. Plans combine faults of different categories.
+/// A group of fault kinds with a similar effect, such as delaying messages. Generated scenarios combine faults of
+/// different groups.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Family {
     /// Messages are late or lost.
@@ -282,7 +283,7 @@ impl Profile {
     }
 
     /// Returns `Some(n)` if, in one run out of n, more machines may lose their page cache than Kafka guarantees to
-    /// survive. The auditor reports the resulting losses as declared losses.
+    /// survive. Records that are lost this way are reported as allowed (declared) losses, not as failures.
     pub fn beyond_the_contract(self) -> Option<u64> {
         match self {
             Profile::Durability => Some(5),
@@ -314,7 +315,7 @@ impl FaultKind {
         TABLE.iter().chain(OF_CONTROLLERS).map(|row| row.0)
     }
 
-    /// Returns the category of this fault kind.
+    /// Returns the group of fault kinds with a similar effect that this kind belongs to.
     pub fn family(self) -> Family {
         match self {
             FaultKind::Kill

@@ -1,4 +1,4 @@
-//! Adapts plans to KRaft clusters: the same clusters and faults, with KRaft's settings and steps.
+//! Adapts random fault plans to KRaft clusters: the same clusters and faults, with KRaft's settings and steps.
 //!
 //! The generated ZooKeeper session timeout becomes `broker.session.timeout.ms`. A link to `zookeeper` means the links
 //! to all controllers ([`crate::scenario::verbs`]). Controller faults are generated separately
@@ -12,7 +12,8 @@ use crate::scenario::words::Setting;
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 
-/// This setting is removed from plans for 4.0 and later: KIP-1030 requires at least 1 MB, and plans write less.
+/// The name of a setting that is removed from generated scenarios for Kafka 4.0 and later: KIP-1030 requires segments
+/// of at least 1 MB, and these scenarios write less than that.
 const SEGMENT: &str = "segment.bytes";
 
 /// Returns whether this cluster uses KRaft instead of ZooKeeper.
@@ -47,8 +48,8 @@ pub(super) fn adapt_cluster(cluster: &mut Cluster, era: &Era, profile: Profile) 
     }
 }
 
-/// Adapts steps to KRaft: session expiry becomes `fence`, znode deletions are removed, and so is `segment.bytes` in
-/// releases without ZooKeeper.
+/// Adapts generated steps to KRaft: ZooKeeper session expiry becomes `fence`, and znode deletions are removed. In
+/// releases that no longer support ZooKeeper, changes of `segment.bytes` are removed too.
 pub(super) fn adapt_steps(steps: &mut Vec<Step>, era: &Era) {
     for step in &mut *steps {
         match step.bare_mut() {

@@ -14,7 +14,7 @@ use kafka::rules::Rules;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// Formats the header of a search: its parameters, the first seed, and a remark.
+/// Formats the header that `trial explore` prints: the search parameters, the first seed, and the text `remark`.
 pub fn head(question: &Question, seed: u64, remark: &str) -> String {
     let (version, Question { era, profile, ground, .. }) = (env!("CARGO_PKG_VERSION"), question);
     let mut text = format!("trial {version}  era {era}  profile {profile}  seeds from {seed}{remark}\n");
@@ -194,7 +194,7 @@ fn causes(summary: &Summary) -> String {
     }
 }
 
-/// Formats the table with the shortest plan for each kind of failure.
+/// Formats the table with the shortest random fault plan for each kind of failure.
 fn shortest(summary: &Summary) -> String {
     let mut rows = vec![["shortest plan", "steps", "trials", "kind of failure"].map(str::to_owned).to_vec()];
     for ((properties, causes), plan) in &summary.shortest {

@@ -24,16 +24,16 @@ pub struct Kind {
 /// A kind of failure: the names of the violated properties, and the causes.
 pub type Way = (Vec<&'static str>, Vec<Cause>);
 
-/// The shortest plan among the trials that fail in one way. The lowest seed wins a tie.
+/// The shortest random fault plan among the trials that fail in one way. The lowest seed wins a tie.
 #[derive(Clone, Debug)]
 pub struct Shortest {
     /// The number of trials that failed this way.
     pub trials: u64,
-    /// The number of steps in the plan, including those nested in `when` steps.
+    /// The number of steps in the random fault plan, including those nested in `when` steps.
     pub steps: u64,
-    /// The seed of the plan.
+    /// The seed of the random fault plan.
     pub seed: u64,
-    /// The name of the plan's file, once it has been written.
+    /// The name of the random fault plan's file, once it has been written.
     pub file: Option<String>,
 }
 
@@ -52,9 +52,10 @@ pub struct Summary {
     pub properties: BTreeMap<&'static str, Kind>,
     /// Failures per list of violated properties, in the order of their first violation.
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
-    /// The shortest plan of each kind of failure.
+    /// The shortest random fault plan of each kind of failure.
     pub shortest: BTreeMap<Way, Shortest>,
-    /// Declared losses per reason: the number of records and the number of trials.
+    /// The record losses that the settings allow (such as `acks=1`), by reason: the number of records and the number of
+    /// trials.
     pub declared: BTreeMap<&'static str, (u64, u64)>,
     /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
@@ -64,7 +65,7 @@ pub struct Summary {
     pub excused: u64,
     /// How often KRaft controllers went down, and the number of quorum elections.
     pub quorum: (u64, u64),
-    /// The transaction counts of all trials.
+    /// The numbers of started, committed and aborted transactions, summed over all trials.
     pub transactions: Count,
     /// Failures per cause. A trial with several causes counts for each.
     pub causes: BTreeMap<Cause, Kind>,
@@ -72,10 +73,11 @@ pub struct Summary {
     pub attributed: u64,
     /// The number of failing trials whose cause is unknown.
     pub unattributed: u64,
-    /// The number of failing trials whose plan fails this way with no other seed, so that the cause is based on one
-    /// run.
+    /// The number of failing trials whose scenario fails this way with no other seed, so that the reported cause is
+    /// based on a single run.
     pub alone: u64,
-    /// The notes, rules, faults and partition state transitions that occurred.
+    /// The coverage of the trials: the reported events, release rules, faults and partition state transitions that
+    /// occurred.
     pub coverage: Coverage,
 }
 
@@ -117,7 +119,8 @@ impl Summary {
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
         }
-        // List a partly explained failure without causes, so that it is not grouped with fully explained failures.
+        // List a failure that is only partly explained as having no causes, so that it is not grouped with fully
+        // explained failures.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
         let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
         one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);

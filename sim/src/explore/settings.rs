@@ -1,4 +1,4 @@
-//! Generates the cluster of a plan. Every run gets a different random configuration (swarm testing).
+//! Generates the cluster of a random fault plan. Every run gets a different random configuration (swarm testing).
 //!
 //! Most settings keep their defaults in most runs. Timeouts are short, so that a run of a few seconds covers what a
 //! real cluster goes through in a day. Some runs have small segments, so that logs roll.
@@ -13,7 +13,8 @@ use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// The facts about a cluster that are needed to generate the rest of a plan.
+/// A summary of a cluster (brokers, partitions, clients, timeouts), from which the workload and the faults are
+/// generated.
 #[derive(Clone, Debug)]
 pub struct Shape {
     /// The number of brokers. They are named `broker-0`, `broker-1` and so on.
@@ -202,7 +203,8 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
         assignment.push(order[..factor as usize].to_vec());
     }
     let mut settings = Table::default();
-    // With `min.insync.replicas=1` the fault budget allows no power loss, so profiles with power loss use it less.
+    // With `min.insync.replicas=1` Kafka guarantees nothing after a power loss, so none is injected. Profiles with
+    // power loss therefore choose this value less often.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
     let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
     if min_isr > 1 {

@@ -1,4 +1,5 @@
-//! The final phase of a plan. Safety properties are checked throughout the run, and liveness is checked here.
+//! The final phase of a random fault plan. Safety properties are checked throughout the run, and liveness is checked
+//! here.
 //!
 //! All faults are healed: held messages are released, links are restored, paused processes resume, disks work, and CPUs
 //! and links return to normal speed. A set of brokers is chosen and restarted, and any other broker that is down stays
@@ -13,7 +14,7 @@ use crate::scenario::step::{DiskStep, Fault, Link, SlowCpu, SlowLink, Step};
 use crate::scenario::words::{Many, Role, Span};
 use kafka::time::Micros;
 
-/// The liveness properties that are checked at the end of every plan.
+/// The liveness properties that are checked at the end of every random fault plan.
 pub const LIVENESS: [&str; 6] = [
     "isr-refills",
     "high-watermark-arrives",
@@ -23,7 +24,7 @@ pub const LIVENESS: [&str; 6] = [
     "consumers-arrive",
 ];
 
-/// Returns the liveness properties that are checked at the end of a plan for this cluster.
+/// Returns the liveness properties that are checked at the end of a random fault plan for this cluster.
 pub fn liveness(shape: &Shape) -> Vec<String> {
     let of_groups = groups::LIVENESS.iter().filter(|_| !shape.members.is_empty());
     let of_transactions = transactions::LIVENESS.iter().filter(|_| !shape.transactional.is_empty());
@@ -36,7 +37,8 @@ pub(super) fn restore_link_speed(from: Many<Role>, to: Many<Role>) -> Step {
     Step::SlowLink(SlowLink { from, to, latency: fast, jitter: fast, bandwidth: None, one_way: false })
 }
 
-/// Returns the final steps of a plan, which heal the faults in `steps` and wait for the cluster to recover.
+/// Returns the final steps of a random fault plan, which heal the faults in `steps` and wait for the cluster to
+/// recover.
 pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     let has = |is: fn(&Step) -> bool| any(steps, is);
     let mut last = Vec::new();
@@ -95,7 +97,7 @@ fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
 }
 
 /// How long a controller waits for the response to a request that was lost on an open connection. This is the default
-/// of the brokers' `request.timeout.ms`, and no plan sets a longer one.
+/// of the brokers' `request.timeout.ms`, and no random fault plan sets a longer one.
 const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
 
 /// Returns how long the cluster gets to recover: a multiple of its longest timeout, plus a margin. `lost` says whether

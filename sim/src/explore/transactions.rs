@@ -1,4 +1,4 @@
-//! Transactions in a plan: the transactional producers, their workload, and their faults.
+//! Transactions in a random fault plan: the transactional producers, their workload, and their faults.
 //!
 //! An application begins a transaction, sends to one to three partitions, sometimes sends group offsets, and commits or
 //! aborts. It also calls abort after a commit, which matters only if the commit threw. Often two producers share one
@@ -28,19 +28,20 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
-/// The additional property that is checked at the end of a plan with transactions.
+/// The additional property that is checked at the end of a random fault plan with transactions.
 pub const LIVENESS: [&str; 1] = ["stable-offset-arrives"];
 
 /// The largest `transaction.timeout.ms` of a producer.
 const LONGEST: u64 = 20_000;
 
-/// The extra time at the end of a plan: enough for the last transaction to time out and its markers to be resent.
+/// The extra time at the end of a random fault plan: enough for the last transaction to time out and its markers to be
+/// resent.
 pub const PATIENCE: Micros = Micros::from_millis(LONGEST as i64 + 45_000);
 
 /// The group whose offsets are committed with transactions.
 const GROUP: &str = "w";
 
-/// The maximum number of transactions per application in a plan.
+/// The maximum number of transactions per application in a random fault plan.
 const MOST: u32 = 14;
 
 /// The only partition of `__transaction_state`. Its leader is the transaction coordinator.
@@ -64,7 +65,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     add_clients(draws, era, ids, cluster, shape);
 }
 
-/// Adds a transactional producer to some plans of other profiles. Returns whether it added one.
+/// Adds a transactional producer to some random fault plans of other profiles. Returns whether it added one.
 pub(super) fn mix_in(
     draws: &Draws,
     era: &Era,
@@ -141,7 +142,7 @@ fn add_clients(
     cluster.clients.add("consumer-3".to_owned(), all).expect("consumer-3 is added only once");
 }
 
-/// Generates the transactions that applications run during the fault window.
+/// Generates the transactions that applications run during the period of fault injection.
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
     let mut planned = Vec::new();
     for (index, name) in shape.transactional.iter().enumerate() {

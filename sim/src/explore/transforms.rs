@@ -21,7 +21,7 @@ use kafka::time::Micros;
 /// The input topic of the application.
 const INPUT: &str = "in";
 
-/// Consumer and producer of each instance.
+/// The client names of the consumer and the producer of each application instance.
 pub(super) const INSTANCES: [(&str, &str); 2] = [("consumer-8", "producer-8"), ("consumer-9", "producer-9")];
 
 /// The smallest `session.timeout.ms` that brokers allow by default.
@@ -30,7 +30,8 @@ const SESSION: u64 = 6_000;
 /// The number of input records.
 const RECORDS: u32 = 8;
 
-/// Adds the transform application to one plan in four. Returns its steps and faults, or nothing for other plans.
+/// Adds the consume-transform-produce application to one generated scenario in four. Returns the application's steps
+/// and faults, or nothing for the other scenarios.
 pub(super) fn add_to_some(
     draws: &Draws,
     era: &Era,
@@ -42,7 +43,7 @@ pub(super) fn add_to_some(
     if has_one { add(draws, era, cluster, shape, window) } else { Vec::new() }
 }
 
-/// Adds the transform application to a plan. Returns its steps and faults.
+/// Adds the consume-transform-produce application to a generated scenario. Returns the application's steps and faults.
 pub(super) fn add(
     draws: &Draws,
     era: &Era,

@@ -1,8 +1,9 @@
-//! One trial: a plan is generated, run and checked.
+//! One trial: a random scenario is generated, run and checked.
 //!
-//! A trial fails if a property is violated, if an acknowledged record is lost and no declared risk allows it, or if the
-//! run never ends. Declared losses (`acks=1`, an unclean election, more lost page caches than Kafka guarantees to
-//! survive) are only counted. So are partitions that have a valid reason not to have recovered by the end.
+//! A trial fails if a property is violated, if an acknowledged record is lost although neither the settings nor the
+//! faults allow that, or if the run never ends. Allowed (declared) losses are only counted: those from `acks=1`, an
+//! unclean election, or more lost page caches than Kafka guarantees to survive. Partitions that have a valid reason not
+//! to have recovered by the end are also only counted.
 
 pub use crate::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
@@ -29,16 +30,16 @@ use kafka::era::Era;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// The larger budget for a second attempt. A trial that exhausts its event budget may just be busy, so it is rerun with
-/// this budget before it counts as never ending. The second run determines its outcome.
+/// The larger event limit for a second attempt. A trial that reaches its event limit may just be busy, so it is rerun
+/// with this limit before it counts as never ending. The second run determines its outcome.
 const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
-/// The parameters of a search: what plans are generated from, and which properties are checked.
+/// The parameters of a search: what random fault plans are generated from, and which properties are checked.
 #[derive(Clone, Debug)]
 pub struct Question {
     /// The Kafka release, with the rule overrides applied.
     pub era: Era,
-    /// The rule overrides.
+    /// The release-dependent rules that are overridden, with their values.
     pub rules: Vec<Override>,
     /// The fault profile.
     pub profile: Profile,
@@ -46,7 +47,8 @@ pub struct Question {
     pub properties: Vec<String>,
     /// The user's cluster and settings, if any.
     pub ground: BaseCluster,
-    /// Whether the seed also shifts timer phases. Replay lines of older versions name plans with fixed phases.
+    /// Whether the seed also shifts the start offsets of periodic timers. `trial replay` lines printed by older
+    /// versions refer to scenarios with fixed offsets.
     pub phases: Phases,
 }
 
@@ -55,13 +57,13 @@ pub struct Question {
 pub struct Outcome {
     /// The seed of the trial.
     pub seed: u64,
-    /// The hash over every event.
+    /// The hash over every simulation event of the trial.
     pub hash: u64,
     /// The number of simulation events.
     pub events: u64,
     /// The violated properties, in the order of their first violation. Empty if the trial passed.
     pub fails_by: Vec<&'static str>,
-    /// The number of lost records per declared reason.
+    /// The number of lost records for each reason that allows a loss, such as `acks=1`.
     pub declared: BTreeMap<&'static str, u64>,
     /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
@@ -69,9 +71,10 @@ pub struct Outcome {
     pub excuses: Vec<Excuse>,
     /// How often KRaft controllers went down, and the number of quorum elections. Both are zero with ZooKeeper.
     pub quorum: (u64, u64),
-    /// The transaction counts of the trial.
+    /// The numbers of started, committed and aborted transactions in the trial.
     pub transactions: Count,
-    /// The notes, rules, faults and partition state transitions that occurred in the trial.
+    /// The coverage of the trial: the reported events, release rules, faults and partition state transitions that
+    /// occurred.
     pub coverage: Coverage,
     /// The details of the failure, if the trial failed.
     pub failure: Option<Box<Failure>>,
@@ -82,7 +85,7 @@ pub struct Outcome {
 pub struct Failure {
     /// The replay line that generates the trial again.
     pub line: Line,
-    /// The executed plan with its verdict: a scenario that runs to the same hash.
+    /// The steps that were executed, with the failure as the expected result: a scenario that runs to the same hash.
     pub scenario: Scenario,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -90,7 +93,8 @@ pub struct Failure {
     pub attribution: Option<Attribution>,
 }
 
-/// Runs a plan, and reruns it with a larger budget if it runs out of events. `begins` is called before each run.
+/// Runs a generated scenario, and reruns it with a higher event limit if it reaches the first limit. `begins` is called
+/// before each run.
 pub fn realise_to_its_end(
     ready: &ValidScenario,
     seed: u64,
@@ -134,7 +138,8 @@ impl Outcome {
         !self.fails_by.is_empty()
     }
 
-    /// Returns whether the causes were searched for and are all known flaws that no ZooKeeper-based release fixes.
+    /// Returns whether the causes of the trial's failures were searched for, and are all known Kafka flaws that no
+    /// ZooKeeper-based release fixes.
     pub fn is_only_known(&self) -> bool {
         let attribution = self.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
         attribution.is_some_and(Attribution::is_only_known)
@@ -179,7 +184,7 @@ impl Question {
         Ok(Question { ground, ..self })
     }
 
-    /// Returns the fault kinds that the plans of this search may contain.
+    /// Returns the fault kinds that the random fault plans of this search may contain.
     pub fn kinds(&self) -> Vec<FaultKind> {
         let own = self.ground.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
         let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || self.profile == Profile::Quorum);
@@ -187,7 +192,7 @@ impl Question {
         self.profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind).collect()
     }
 
-    /// Generates the plan of a seed, ready to run.
+    /// Generates the random fault plan of a seed, ready to run.
     pub fn plan(&self, seed: u64) -> (Drawn, ValidScenario) {
         self.plan_as(Generation::NEWEST, seed)
     }
@@ -235,7 +240,8 @@ impl Question {
         self.explained(seed, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
     }
 
-    /// Like [`Question::attributed_trial`], but skips the search for causes if later rule changes fix the failure.
+    /// Like [`Question::attributed_trial`], but skips the search for causes if the behaviour of a later release fixes
+    /// the failure.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
         self.explained(seed, unless_fixed)
     }
@@ -247,7 +253,8 @@ impl Question {
     ) -> Outcome {
         let mut outcome = self.trial(seed);
         if let Some(failure) = &mut outcome.failure {
-            // Use the plan as generated: with different rules it may need steps that were skipped in this run.
+            // Use the scenario as generated, not only its executed steps: with different release rules it may need
+            // steps that were skipped in this run.
             let case = Case::of(&self.plan(seed).0.scenario, &self.era, seed);
             failure.attribution = why(&case, &outcome.fails_by, &|result| self.fails_by(result));
         }

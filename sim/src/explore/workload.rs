@@ -17,7 +17,7 @@ const MOST_RECORDS: u64 = 40;
 /// Returns a `produce` step without values, from producer number `which` to partition number `to`.
 pub fn produce(shape: &Shape, which: usize, to: usize) -> Produce {
     let (partition, _) = &shape.partitions[to];
-    // If the plan has keys, one step in three gets a key, and the producer then chooses the partition.
+    // If the random fault plan has keys, one step in three gets a key, and the producer then chooses the partition.
     let key = (shape.has_keys && (which + to).is_multiple_of(3)).then(|| format!("k{}", which % 4));
     let to = if key.is_some() { TopicPartition::any_of(partition.topic.name()) } else { *partition };
     Produce {
@@ -41,7 +41,8 @@ fn writer(shape: &Shape, which: usize) -> String {
     writers[which % writers.len()].clone()
 }
 
-/// Generates the records sent during the fault window, including single records near `moments`.
+/// Generates the records sent during the period of fault injection, including single records near the fault times
+/// `moments`.
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
     let mut planned = Vec::new();
     // Many election bugs appear only when few records are written.

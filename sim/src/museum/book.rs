@@ -1,7 +1,8 @@
 //! The results file of the bug catalogue (`museum.json`): the counts of trials, to which later runs add.
 //!
 //! The file is written under a temporary name and then renamed, so it is never left half written. A file with another
-//! format version is rejected. Counts with another fingerprint are kept, and marked as stale.
+//! format version is rejected. Counts made with a different simulator or scenario generator (another fingerprint) are
+//! kept, and marked as stale.
 
 use super::wing::Wing;
 use super::work::BASES;
@@ -25,22 +26,23 @@ pub struct ResultsFile {
     pub grammar: u32,
     /// The version of Trial that last wrote the file.
     pub version: String,
-    /// The counts of each category and release, in order.
+    /// The trial counts for each bug category and Kafka release, in order.
     pub rungs: Vec<ReleaseResults>,
-    /// The results for the bugs planted in Trial's own rules.
+    /// The search results for the bugs that are deliberately planted in the simulated Kafka to test the checkers.
     pub planted: Vec<Mutation>,
 }
 
-/// The counts of one release in one category.
+/// The counts of random trials that were run for one Kafka release and one category of bugs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseResults {
     /// The Kafka release.
     pub era: String,
-    /// The category of bugs.
+    /// The category of bugs that the trials search for, such as replication or transactions.
     #[serde(default, skip_serializing_if = "is_default")]
     pub wing: Wing,
-    /// A hash of everything that the counts depend on. If it changes, the counts are stale.
+    /// A hash of everything that the trial counts depend on, such as the scenario generator. If the hash changes, the
+    /// counts are stale.
     pub fingerprint: String,
     /// The number of trials that were run.
     pub trials: u64,
@@ -48,9 +50,9 @@ pub struct ReleaseResults {
     pub failing: u64,
     /// The number of failing trials without a known cause.
     pub unattributed: u64,
-    /// The first few unattributed trials, with their replay lines.
+    /// The first few failing trials without a known cause, with the `trial replay` lines that reproduce them.
     pub named: Vec<Unattributed>,
-    /// Processor time by profile, in microseconds.
+    /// The processor time of the trials for each fault profile, in microseconds.
     pub micros: Vec<u64>,
     /// The causes of the failing trials.
     pub found: Vec<Found>,
@@ -70,13 +72,13 @@ pub struct Unattributed {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Found {
-    /// The rule and value that fix the failure (`rule=value`), or the name of a known flaw.
+    /// The release-dependent rule and value that fix the failure (`rule=value`), or the name of a known flaw.
     pub cause: String,
     /// The number of trials that fail for this cause.
     pub trials: u64,
-    /// The most severe violated property of each trial that was the first of its base seed to find the cause.
+    /// The most severe violated property in the first trial of each seed range (base seed) that failed for this cause.
     pub properties: Vec<String>,
-    /// The number of the first trial that found the cause, by profile and base seed.
+    /// The number of the first trial that failed for this cause, by fault profile and seed range (base seed).
     pub first: Vec<[Option<u64>; BASES]>,
     /// The result of shrinking one of the trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -95,15 +97,16 @@ pub struct Shrunk {
     pub steps: u64,
 }
 
-/// The search result for a bug planted in Trial's own rules.
+/// The search result for a bug that is deliberately planted in the simulated Kafka to test the checkers.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mutation {
-    /// The value of the rule `planted`.
+    /// The name of the planted bug, which is a value of the rule `planted`.
     pub mutation: String,
     /// The release that the bug was planted in.
     pub era: String,
-    /// A hash of everything that the counts depend on. If it changes, the counts are stale.
+    /// A hash of everything that the trial counts depend on, such as the scenario generator. If the hash changes, the
+    /// counts are stale.
     pub fingerprint: String,
     /// The number of trials that were run.
     pub trials: u64,
@@ -129,7 +132,7 @@ impl Default for ResultsFile {
 }
 
 impl ReleaseResults {
-    /// Creates empty counts for a release.
+    /// Creates empty trial counts for a Kafka release.
     pub fn new(wing: Wing, release: Release, fingerprint: &str) -> ReleaseResults {
         ReleaseResults {
             era: release.to_string(),
@@ -144,12 +147,12 @@ impl ReleaseResults {
         }
     }
 
-    /// Returns the counts of a cause, if any trial found it.
+    /// Returns the trial counts for one cause of failure, if any trial failed for that cause.
     pub fn find(&self, cause: &str) -> Option<&Found> {
         self.found.iter().find(|found| found.cause == cause)
     }
 
-    /// Returns the counts of a cause for updating, and creates them if they are missing.
+    /// Returns the trial counts for one cause of failure for updating, and creates them if they are missing.
     pub fn find_mut(&mut self, cause: &str) -> &mut Found {
         let place = self.found.iter().position(|found| found.cause.as_str() >= cause);
         let place = place.unwrap_or(self.found.len());
@@ -163,19 +166,19 @@ impl ReleaseResults {
 }
 
 impl ResultsFile {
-    /// Returns the counts of a release in a category.
+    /// Returns the trial counts of one Kafka release for one category of bugs.
     pub fn rung(&self, wing: Wing, release: Release) -> Option<&ReleaseResults> {
         let name = release.to_string();
         self.rungs.iter().find(|rung| rung.wing == wing && rung.era == name)
     }
 
-    /// Returns the counts of all releases in a category.
+    /// Returns the trial counts of all Kafka releases for one category of bugs.
     pub fn of_wing(&self, wing: Wing) -> impl Iterator<Item = &ReleaseResults> {
         self.rungs.iter().filter(move |rung| rung.wing == wing)
     }
 
-    /// Returns the counts of a release for adding trials, and whether they were stale. Missing counts are created, and
-    /// stale counts are reset.
+    /// Returns the trial counts of a release so that more trials can be added, and whether the counts were stale.
+    /// Missing counts are created, and stale counts are reset.
     pub fn continued(
         &mut self,
         wing: Wing,
@@ -201,7 +204,7 @@ impl ResultsFile {
         (rung, was_stale)
     }
 
-    /// Returns the results that are built into the binary.
+    /// Returns the bug catalogue's results file that is built into the binary.
     ///
     /// # Panics
     /// If the built-in file is invalid. A test checks that it is valid.
@@ -266,7 +269,7 @@ impl ResultsFile {
         Ok(book)
     }
 
-    /// Returns the JSON text of the file, with one line for each cause.
+    /// Returns the JSON text of the results file, with one line for each cause of failure.
     pub fn text(&self) -> String {
         let mut text = format!(
             "{{\n  \"grammar\": {},\n  \"version\": {:?},\n  \"rungs\": [",

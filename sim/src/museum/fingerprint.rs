@@ -1,5 +1,6 @@
-//! The fingerprint of what the counts depend on: the plan generator, the simulator's behaviour, and the rules of all
-//! releases. If any of these changes, the fingerprint changes and earlier counts are stale.
+//! The fingerprint (a hash) of what the bug catalogue's trial counts depend on: the scenario generator, the simulator's
+//! behaviour, and the rules of all releases. If any of these changes, the fingerprint changes and earlier counts are
+//! stale.
 //!
 //! Known flaws are not part of the fingerprint. A new known flaw can only explain unattributed trials, and those are
 //! rerun ([`super::work::try_again`]).
@@ -10,7 +11,8 @@ use kafka::era::Release;
 use kafka::rules::{RuleInfo, Rules};
 use xxhash_rust::xxh3::Xxh3;
 
-/// The number of trials hashed for each profile. A relevant change already shows in the first trial.
+/// The number of trials of each profile that go into the fingerprint hash. A relevant change to the simulator already
+/// shows in the first trial.
 const TRIALS: u64 = 1;
 
 /// Returns the fingerprint of a release: a hash of a few trials of each profile, and of the rules of all releases.
@@ -26,12 +28,13 @@ pub fn fingerprint(wing: Wing, release: Release) -> String {
             outcome.fails_by.iter().for_each(|name| hash.update(name.as_bytes()));
         }
     }
-    // A rule with the same value in all releases cannot change an attribution.
+    // A rule with the same value in all Kafka releases cannot change which cause a failure is attributed to.
     let differs = |rule: &RuleInfo| rule.values.iter().filter(|value| !value.ranges.is_empty()).count() > 1;
     let asked = Rules::list().into_iter().filter(|rule| differs(rule) && wing.can_ask(rule));
     let rules: Vec<&str> = asked.map(|rule| rule.name).collect();
     for release in wing.releases() {
-        // Client bugs also depend on broker rules, but replication bugs do not depend on client rules.
+        // Bugs of clients also depend on the release rules for brokers, but replication bugs do not depend on the
+        // release rules for clients.
         let asked = match wing {
             Wing::Replication | Wing::Quorum | Wing::Transactions => wing.asked(release),
             Wing::Clients => Rules::of(release).values(),

@@ -31,9 +31,9 @@ pub struct Flaw {
 /// The change that fixes a bug.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FixedBy {
-    /// The name of a rule, and the value that fixes the bug.
+    /// The name of a release-dependent rule, and the value of that rule that fixes the bug.
     Rule(&'static str, &'static str),
-    /// The name of a known flaw: no rule of the bug's category fixes it.
+    /// The name of a known flaw: no Kafka release that is searched for this category of bugs fixes it.
     Never(&'static str),
 }
 
@@ -48,7 +48,7 @@ macro_rules! flaw {
 
 use FixedBy::{Never, Rule};
 
-/// All bugs of the catalogue, in the order of the course.
+/// All bugs of the catalogue, in the order in which the course of example scenarios presents them.
 pub const FLAWS: &[Flaw] = &[
     flaw!("truncation/high-watermark", Rule("truncation", "to-epoch-end")),
     flaw!("truncation/two-quick-elections", Rule("truncation", "to-common-epoch")),
@@ -64,9 +64,9 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "truncation/consumer-skips-records",
         Rule("position-validation", "end-offset"),
-        "Only one plan in five allows unclean leader election. The election must happen between two \
-             fetches of a consumer, and the new leader's log must grow past the consumer's position \
-             before the second fetch."
+        "Only one generated scenario in five allows unclean leader election. The election must happen \
+             between two fetches of a consumer, and the new leader's log must grow past the consumer's \
+             position before the second fetch."
     ),
     flaw!(
         "consumer/read-replica-unreachable",
@@ -94,10 +94,10 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "isr/reelected-leader-stale-offsets",
         Never("reelected-leader"),
-        "A leader must miss a whole term of another leader: it is disconnected from the controller, \
-             whose broker becomes leader and dies before the old leader learns of that. Plans would have \
-             to disconnect a leader from the controller only, and make the controller's broker the next \
-             leader."
+        "A leader must miss a whole leader epoch of another broker: the leader is disconnected from \
+             the controller, whose broker becomes leader and dies before the old leader learns of that. \
+             Generated scenarios would have to disconnect a leader from the controller only, and make \
+             the controller's broker the next leader."
     ),
     flaw!("isr/reassignment-ignores-old-replicas", Never("leaving-members")),
     flaw!("isr/stale-live-broker-list", Never("live-brokers")),
@@ -121,8 +121,8 @@ pub const FLAWS: &[Flaw] = &[
         "log/stale-clean-shutdown-file",
         Rule("clean-marker", "goes-before-loading"),
         "A broker must shut down cleanly, fail while it loads its logs at the next start, and have \
-             a corrupt log that is then not checked. Plans would need a disk that cannot read one file \
-             for a while and then returns it corrupted."
+             a corrupt log that is then not checked. Generated scenarios would need a disk that cannot \
+             read one file for a while and then returns it corrupted."
     ),
     flaw!(
         "producer/default-idempotence-not-applied",
@@ -134,21 +134,22 @@ pub const FLAWS: &[Flaw] = &[
         "groups/double-ownership",
         Rule("join-prepare", "once-put-out"),
         "A member must be removed from the group while its JoinGroup request is in flight, and the \
-             request must arrive after another member got its partitions. Plans would have to delay only \
-             JoinGroup, for longer than the session timeout."
+             request must arrive after another member got its partitions. Generated scenarios would have \
+             to delay only JoinGroup, for longer than the session timeout."
     ),
     flaw!("groups/stuck-member-blocks-rebalance", Rule("poll-while-joining", "until-answer")),
     flaw!(
         "consumer/spin-without-a-coordinator",
         Rule("poll-without-coordinator", "waits"),
-        "The loop spins only while `poll` waits for a heartbeat. The later fix of that wait also \
-             fixes this bug, so failures are attributed to the later fix."
+        "The consumer busy-loops only while `poll` waits for a heartbeat. The later fix of that wait \
+             also fixes this bug, so failures are attributed to the later fix."
     ),
     flaw!(
         "groups/never-rejoins",
         Rule("rejoin-request", "until-joined"),
         "A member must change its subscription, its request must be lost, and no other member may \
-             subscribe to the new topics. About one `groups` plan in a thousand does this."
+             subscribe to the new topics. About one in a thousand scenarios of the `groups` profile does \
+             this."
     ),
     flaw!(
         "groups/stuck-in-completing",
@@ -190,7 +191,7 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "transactions/fenced-epoch-expires",
         Rule("marker-memory", "time"),
-        "A record must arrive ten minutes late, and no plan delays a message that long."
+        "A record must arrive ten minutes late, and no generated scenario delays a message that long."
     ),
 ];
 
@@ -225,7 +226,7 @@ impl Flaw {
         self.read().title.clone()
     }
 
-    /// Returns whether `cause` is this bug.
+    /// Returns whether `cause`, the cause found for a failing trial, is this bug.
     pub fn is(&self, cause: &Cause) -> bool {
         key_of(cause) == self.key()
     }
@@ -238,7 +239,8 @@ impl Flaw {
         }
     }
 
-    /// Returns the category in which the bug is searched for.
+    /// Returns the category of the bug catalogue (such as replication or transactions) whose trials search for this
+    /// bug.
     pub fn wing(&self) -> Wing {
         match self.mended_by {
             _ if self.scenario.starts_with("quorum/") => Wing::Quorum,
@@ -249,7 +251,8 @@ impl Flaw {
         }
     }
 
-    /// Returns where a known flaw ends. For a bug that a rule fixes, returns `End::Never`.
+    /// For a known flaw, returns which clusters do not have it. For a bug that a change of a release rule fixes,
+    /// returns `End::Never`.
     pub fn end(&self) -> End {
         match self.mended_by {
             Rule(..) => End::Never,
@@ -275,7 +278,8 @@ impl Flaw {
     fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
-            // A known flaw that a feature fixes has no rule, but may still end within the category's releases.
+            // A known flaw that a new Kafka feature fixes has no release rule, but may still be absent from the newer
+            // releases that are searched.
             let ends = |pair: &&[Release]| self.end() == End::In(pair[1]);
             let last = can_run.windows(2).find(ends).map(|pair| (pair[0], Some(pair[1])));
             return vec![last.unwrap_or((can_run[can_run.len() - 1], None))];
@@ -288,7 +292,7 @@ impl Flaw {
     }
 }
 
-/// Returns the key of a cause in the results file.
+/// Returns the key under which a cause of failure is stored in the results file.
 pub fn key_of(cause: &Cause) -> String {
     match cause {
         Cause::Rule(change) => format!("{}={}", change.rule, change.to),

@@ -1,6 +1,7 @@
-//! Bugs planted in Trial's own rules, to test the checkers: the values of the rules `planted` and `planted-in-quorum`
-//! that no release has. Each is searched for in the newest release of its category. It is found by the first trial that
-//! has a failure that the same trial does not have without the planted bug.
+//! Bugs that are deliberately planted in the simulated Kafka, to test the checkers: the values of the rules `planted`
+//! and `planted-in-quorum` that no release has. Each bug is searched for in the newest release of its bug category. A
+//! planted bug counts as found by the first trial that has a failure which the same trial does not have without the
+//! bug.
 
 use super::wing::Wing;
 use super::work::{Place, question};
@@ -9,15 +10,15 @@ use crate::explore::trial::Question;
 use kafka::era::Release;
 use kafka::rules::{RuleValue, Rules};
 
-/// The rules whose values are planted bugs, each with the category in which they are searched for.
+/// The rules whose values turn on deliberately planted bugs, each with the bug category whose trials search for them.
 const RULES: [(&str, Wing); 2] = [("planted", Wing::Replication), ("planted-in-quorum", Wing::Quorum)];
 
-/// A bug planted in Trial's own rules.
+/// A bug that is deliberately planted in the simulated Kafka to test the checkers.
 #[derive(Copy, Clone, Debug)]
 pub struct Planted {
-    /// The rule of which the planted bug is a value.
+    /// The name of the rule that turns the planted bug on, such as `planted`.
     pub rule: &'static str,
-    /// The category in which the planted bug is searched for.
+    /// The bug category (such as replication) whose trials search for the planted bug.
     pub wing: Wing,
     /// The rule value that turns the bug on.
     pub value: RuleValue,
@@ -38,7 +39,7 @@ pub fn mutations() -> Vec<Planted> {
     all().filter(|planted| planted.value.ranges.is_empty()).collect()
 }
 
-/// Returns the category in which a planted bug is searched for.
+/// Returns the bug category (such as replication) whose trials search for a planted bug.
 pub fn wing_of(mutation: &str) -> Wing {
     all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
 }

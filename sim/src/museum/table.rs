@@ -10,31 +10,33 @@ use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// How quickly one profile finds a bug.
+/// How quickly the random trials of one fault profile find a bug.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Search {
-    /// The index of the profile in its category.
+    /// The index of the fault profile among the profiles of its bug category.
     pub profile: usize,
-    /// The number of trials that each base seed needed, ascending. Base seeds that have not found the bug come last.
+    /// For each independent seed range (base seed), the number of trials needed to find the bug, ascending. Ranges that
+    /// have not found the bug come last.
     pub trials: [Option<u64>; BASES],
     /// Processor time of one trial, in microseconds.
     pub micros: u64,
 }
 
 impl Search {
-    /// Returns the number of trials after which half of the base seeds have found the bug.
+    /// Returns the number of trials after which half of the independent seed ranges have found the bug.
     pub fn median(&self) -> Option<u64> {
         self.trials[BASES / 2]
     }
 
-    /// Returns the number of trials after which 90 % of the base seeds have found the bug.
+    /// Returns the number of trials after which 90 % of the independent seed ranges have found the bug.
     pub fn most(&self) -> Option<u64> {
         self.trials[(BASES * 9).div_ceil(10) - 1]
     }
 }
 
-/// Returns the profile that finds a cause fastest, or `None` if none found it. Profiles are compared by their median,
-/// then by how many base seeds found the cause, then by the slowest base seed. The first profile wins a tie.
+/// Returns the fault profile that finds a cause of failure fastest, or `None` if none found it. Profiles are compared
+/// by their median number of trials, then by how many seed ranges found the cause, then by the slowest seed range. The
+/// first profile wins a tie.
 pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
@@ -52,11 +54,12 @@ pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
     all.min_by_key(key)
 }
 
-/// The results of the bug catalogue, with the list of stale counts.
+/// The results of the bug catalogue, with the list of releases whose trial counts are stale.
 pub struct Museum<'a> {
     /// The contents of the results file.
     pub book: &'a ResultsFile,
-    /// Releases whose counts are stale.
+    /// The releases whose trial counts are stale, because the simulator, the scenario generator or the release rules
+    /// have changed.
     pub stale: BTreeSet<(Wing, Release)>,
 }
 
@@ -68,7 +71,8 @@ struct Row<'a> {
     rung: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
     search: Option<Search>,
-    /// The total and the unattributed number of trials in the next counted release without the bug.
+    /// For the next searched release without the bug: the total number of trials, and the number that failed without a
+    /// known cause.
     quiet: Option<(u64, u64)>,
 }
 
@@ -113,7 +117,7 @@ impl Museum<'_> {
         for row in self.rows() {
             let Some(search) = &row.search else { continue };
             let within = row.rung.map_or(0, |rung| rung.trials / round(rung.wing));
-            // For base seeds that have not found the bug, only a lower bound is known.
+            // For seed ranges that have not found the bug, only a lower bound on the number of trials needed is known.
             let by = search.trials.iter().flatten().count();
             let trials = |first: Option<u64>| first.map_or(format!("> {within}"), |first| first.to_string());
             let half = match search.median() {
@@ -203,7 +207,7 @@ impl Museum<'_> {
         rows
     }
 
-    /// Returns a summary line for each category that has counts.
+    /// Returns a summary line for each category of bugs in which trials have been run.
     fn totals(&self) -> Vec<String> {
         let of_wing = |wing: Wing| {
             let sum = |of: fn(&ReleaseResults) -> u64| self.book.of_wing(wing).map(of).sum::<u64>();
@@ -301,7 +305,7 @@ impl Museum<'_> {
     }
 }
 
-/// Returns the name of a cause, without the `=value` part.
+/// Returns the name of a cause of failure, without the `=value` part.
 fn rule_of(cause: &str) -> &str {
     cause.split('=').next().unwrap_or(cause)
 }

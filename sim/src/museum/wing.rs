@@ -28,7 +28,7 @@ impl Wing {
     /// All categories.
     pub const ALL: [Wing; 4] = [Wing::Replication, Wing::Clients, Wing::Quorum, Wing::Transactions];
 
-    /// Returns the category's name, as in `--wing`.
+    /// Returns the name of this category of bugs, as given to `--wing`.
     pub fn name(self) -> &'static str {
         match self {
             Wing::Replication => "replication",
@@ -38,7 +38,7 @@ impl Wing {
         }
     }
 
-    /// Returns the profiles that the category's trials use.
+    /// Returns the fault profiles that the trials for this category of bugs use.
     pub fn profiles(self) -> &'static [Profile] {
         match self {
             Wing::Replication => {
@@ -50,7 +50,7 @@ impl Wing {
         }
     }
 
-    /// Returns the releases that the category covers, oldest first.
+    /// Returns the Kafka releases that are searched for this category of bugs, oldest first.
     pub fn releases(self) -> Vec<Release> {
         match self {
             Wing::Replication | Wing::Clients => with_zookeeper().collect(),
@@ -61,8 +61,9 @@ impl Wing {
         }
     }
 
-    /// Returns whether the category's plans can ever evaluate a rule. No plan has a compacted topic, `Replication` and
-    /// `Clients` always use ZooKeeper, and `Quorum` has no transactions.
+    /// Returns whether the generated scenarios for this category of bugs can ever evaluate a release-dependent rule. No
+    /// generated scenario has a compacted topic, `Replication` and `Clients` always use ZooKeeper, and `Quorum` has no
+    /// transactions.
     pub(super) fn can_ask(self, rule: &RuleInfo) -> bool {
         let is_of_quorum = quorum::names().contains(&rule.name);
         let is_possible = match rule.subject {
@@ -73,7 +74,7 @@ impl Wing {
         is_possible && (!is_of_quorum || matches!(self, Wing::Quorum | Wing::Transactions))
     }
 
-    /// Returns the category that a rule belongs to.
+    /// Returns the category of bugs that a release-dependent rule belongs to.
     pub fn of(rule: &str) -> Wing {
         if quorum::names().contains(&rule) {
             return Wing::Quorum;
@@ -90,26 +91,26 @@ impl Wing {
         }
     }
 
-    /// Whether releases that differ in the rule of this name are explored separately here.
+    /// Returns whether Kafka releases that differ in the named rule are searched separately for this category of bugs.
     #[deprecated(since = "0.1.1", note = "use `rungs` or `rung_of`")]
     pub fn has_rungs_by(self, rule: &str) -> bool {
         Rules::list().iter().any(|known| known.name == rule && self.separates_releases_by(known))
     }
 
-    /// Whether releases that differ in this rule are explored separately here.
+    /// Returns whether Kafka releases that differ in this rule are searched separately for this category of bugs.
     fn separates_releases_by(self, rule: &RuleInfo) -> bool {
-        // Replication rules also apply to KRaft clusters.
+        // The release-dependent rules for replication also apply to KRaft clusters.
         let own = if self == Wing::Quorum { Wing::Replication } else { self };
         self.can_ask(rule) && Wing::by(rule.subject) == own
     }
 
-    /// Returns a release's values of the rules that distinguish releases in this category.
+    /// Returns a Kafka release's values of those release-dependent rules that matter for this category of bugs.
     pub(super) fn asked(self, release: Release) -> Vec<(&'static str, &'static str)> {
         let rules = Rules::list().into_iter().zip(Rules::of(release).values());
         rules.filter(|(rule, _)| self.separates_releases_by(rule)).map(|(_, value)| value).collect()
     }
 
-    /// Groups consecutive releases that have the same values for the rules of this category.
+    /// Groups consecutive Kafka releases that behave identically in every rule that matters for this category of bugs.
     fn alike(self) -> Vec<Vec<Release>> {
         let mut alike: Vec<Vec<Release>> = Vec::new();
         for release in self.releases() {
@@ -121,19 +122,20 @@ impl Wing {
         alike
     }
 
-    /// Returns the releases in which trials are run: the last of each group of consecutive releases with the same
-    /// rules.
+    /// Returns the Kafka releases in which trials are run: the last of each group of consecutive releases that behave
+    /// identically for this category of bugs.
     pub fn rungs(self) -> Vec<Release> {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
 
-    /// Returns the release whose trials represent `release`, or `None` if the category does not cover it.
+    /// Returns the release whose trials also count for `release` because both behave identically, or `None` if
+    /// `release` is not searched for this category of bugs.
     pub fn rung_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()
     }
 
-    /// Returns the newest release that the category covers.
+    /// Returns the newest Kafka release that is searched for this category of bugs.
     pub fn newest(self) -> Release {
         *self.releases().last().expect("there are releases")
     }

@@ -15,26 +15,26 @@ use crate::scenario::file::Phases;
 use crate::why::causes::{Attribution, Explained};
 use kafka::era::{Era, Release};
 
-/// The number of base seeds.
+/// The number of base seeds. Each base seed starts an independent range of seeds in which the trials search for bugs.
 pub const BASES: usize = 9;
-/// The distance between two base seeds.
+/// The distance between the first seeds (base seeds) of two adjacent seed ranges.
 const APART: u64 = 1_000_000;
-/// The maximum number of unattributed trials whose replay lines are stored.
+/// The maximum number of failing trials without a known cause whose `trial replay` lines are stored.
 const MOST_NAMED: usize = 20;
 
-/// The position of a trial in the search: its profile, base seed and number.
+/// The position of a trial in the bug catalogue's search: its fault profile, its seed range (base seed) and its number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Place {
-    /// The index of the profile in its category.
+    /// The index of the fault profile among the profiles of its bug category.
     pub profile: usize,
-    /// The index of the base seed.
+    /// The index of the seed range (base seed) that the trial's seed belongs to.
     pub base: usize,
-    /// The number of the trial for this profile and base seed, from 1.
+    /// The number of the trial among those with the same fault profile and seed range, from 1.
     pub number: u64,
 }
 
 impl Place {
-    /// Returns the position of trial number `trial`, counted from 0.
+    /// Returns the fault profile and seed range of a release's trial number `trial`, counted from 0.
     pub fn of(wing: Wing, trial: u64) -> Place {
         let profiles = wing.profiles().len() as u64;
         Place {
@@ -57,13 +57,13 @@ impl Place {
     }
 }
 
-/// Returns the number of trials in one round: one for each profile and base seed.
+/// Returns the number of trials in one round of the search: one for each combination of fault profile and seed range.
 pub fn round(wing: Wing) -> u64 {
     (wing.profiles().len() * BASES) as u64
 }
 
-/// Returns the search parameters for a release and profile. Only the `quorum` profile uses random timer phases; the
-/// stored counts of the other profiles depend on fixed phases.
+/// Returns the search parameters for a release and fault profile. Only the `quorum` profile starts periodic timers at
+/// random offsets; the stored trial counts of the other profiles depend on fixed offsets.
 pub fn question(release: Release, profile: Profile) -> Question {
     let phases = if profile == Profile::Quorum { Phases::Drawn } else { Phases::Fixed };
     Question {
@@ -76,7 +76,7 @@ pub fn question(release: Release, profile: Profile) -> Question {
     }
 }
 
-/// Runs trial number `trial` of a release, and attributes its failure.
+/// Runs trial number `trial` of a release and, if it fails, searches for the cause.
 pub fn trial(wing: Wing, release: Release, trial: u64) -> Outcome {
     let place = Place::of(wing, trial);
     question(release, wing.profiles()[place.profile]).attributed_trial(place.seed())
@@ -101,8 +101,8 @@ pub fn take(rung: &mut ReleaseResults, outcome: &Outcome, micros: u64) {
     enter_causes(rung, place, attribution);
 }
 
-/// Reruns the stored unattributed trials of a release. A newer version of Trial may know their cause, or may not report
-/// them as failures.
+/// Reruns the stored trials of a release that failed without a known cause. A newer version of Trial may know their
+/// cause, or may not report them as failures.
 pub fn try_again(rung: &mut ReleaseResults, release: Release) {
     for known in std::mem::take(&mut rung.named) {
         let words: Vec<String> = known.line.split(' ').map(str::to_owned).collect();

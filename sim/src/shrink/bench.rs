@@ -1,7 +1,7 @@
-//! Tests the shrinker's candidates: whether a candidate plan still fails, and for the same reason.
+//! Tests the shrinker's candidates: whether a candidate scenario still fails, and for the same reason.
 //!
-//! The current failing plan is kept with a fork before each of its steps, both without and with the fix. A candidate
-//! that starts with the same steps is run from the point where it differs.
+//! The current failing scenario is kept with a fork (a saved simulation state) before each of its steps, both without
+//! and with the fix. A candidate that starts with the same steps is run from the point where it differs.
 //!
 //! A candidate is accepted if
 //!
@@ -10,8 +10,8 @@
 //! 3. it passes with the fix (a rule, or the prevention of a known flaw) and has no more unmet waits there than before,
 //!    and it still fails with every rule that earlier releases introduced. If no fix is known, no rule may fix it, and
 //!    the last copy of the record must be removed in the same way;
-//! 4. for a liveness failure, it ends with as much time to recover as the original plan, and with no fault active;
-//! 5. it still fails for every seed in [`Bench::seeds`], in the last passes with the same verdict, so that the plan
+//! 4. for a liveness failure, it ends with as much time to recover as the original scenario, and with no fault active;
+//! 5. it still fails for every seed in [`Bench::seeds`], in the last passes with the same result, so that the scenario
 //!    does not become less reproducible.
 
 use super::{Executor, Progress};
@@ -30,28 +30,30 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A candidate plan that was accepted.
+/// A simplified scenario that the shrinker accepted, because it still fails for the same reason.
 #[derive(Clone, Debug)]
 pub struct Tried {
     /// The steps that were carried out.
     pub realised: Scenario,
-    /// The verdict of the candidate's run.
+    /// The result of running the simplified scenario: the violated properties and the lost records.
     pub verdict: Verdict,
 }
 
-/// The state of a shrink: the current failing plan, and the requirements that a candidate must meet to replace it.
+/// The state of the shrinker: the current failing scenario, and the requirements that a simpler scenario (a candidate)
+/// must meet to replace it.
 pub struct Bench<'a, C> {
-    /// The failure that every candidate must have.
+    /// The failure that every simplified scenario must still have.
     pub failure: Failure,
-    /// The cause of the failure, which every candidate must share.
+    /// The cause of the failure, which must stay the same in every simplified scenario.
     pub reason: Reason,
-    /// The seeds for which every candidate must still fail.
+    /// The seeds for which every simplified scenario must still fail.
     pub seeds: Vec<u64>,
-    /// Whether a candidate must also have the same verdict for all of `seeds`.
+    /// Whether a simplified scenario must also violate the same properties and lose the same records for all of
+    /// `seeds`.
     pub same_verdict: bool,
-    /// The executor that runs the candidates.
+    /// The executor that runs the shrinker's candidate scenarios.
     pub crew: &'a C,
-    /// The number of candidates tried so far.
+    /// The number of candidate scenarios that the shrinker has tried so far.
     pub tries: u64,
     /// Whether shrinking must stop, because the limit on tries or time is reached.
     pub stopped: bool,
@@ -61,7 +63,8 @@ pub struct Bench<'a, C> {
     last_copy: Option<Arc<str>>,
     /// For a liveness failure, the fault-free time that the cluster gets at the end to recover. Zero otherwise.
     rest: Micros,
-    /// Rule changes from releases before the fix. None of them may fix a candidate.
+    /// The behaviour changes (release rules) of releases older than the fix. A simplified scenario must still fail with
+    /// each of them.
     before: Vec<Change>,
     most_tries: u64,
     go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
@@ -69,32 +72,32 @@ pub struct Bench<'a, C> {
     run: AtomicU64,
 }
 
-/// The current plan, with its runs without and with the fix.
+/// The smallest failing scenario found so far, with its runs without and with the fix.
 struct Current {
     plan: Scenario,
     unfixed: ForkedRun,
     fixed: Option<ForkedRun>,
-    /// The verdict of the plan's run.
+    /// The result of running the scenario: the violated properties and the lost records.
     verdict: Verdict,
-    /// The paths of the waits whose condition is not met with the fix. Releases that have the fix cannot run these
-    /// waits.
+    /// The JSON paths of the wait steps whose condition is not met when the fix is applied. Releases that have the fix
+    /// cannot complete these steps.
     unmet: BTreeSet<String>,
 }
 
-/// A validated plan, and forks from its run.
+/// A validated scenario, and simulation states (forks) that were saved during its run.
 struct ForkedRun {
     ready: ValidScenario,
     forks: Vec<Fork>,
 }
 
-/// The number of candidates that are tried between two calls of the progress callback.
+/// The number of candidate scenarios that the shrinker tries between two calls of the progress callback.
 const AT_ONCE: usize = 16;
 
-/// The maximum number of forks that are kept from a run with the fix.
+/// The maximum number of saved simulation states (forks) that are kept from a run with the fix.
 const MOST_FORKS: usize = 64;
 
 impl<'a, C: Executor> Bench<'a, C> {
-    /// Prepares to shrink a failing case.
+    /// Prepares to shrink a failing test case.
     ///
     /// # Errors
     /// If the case is invalid.
@@ -108,19 +111,19 @@ impl<'a, C: Executor> Bench<'a, C> {
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
         let mut before = later(&case);
-        // If the fix is several rules or a whole release, no single rule may fix a candidate. If it is one rule, other
-        // rules of the same release may fix a candidate too.
+        // If the fix is several release rules or a whole release, no single rule may fix a simplified scenario. If the
+        // fix is one rule, other rules of the same release may fix the simplified scenario too.
         if let Some(fix) = reason.one_rule() {
             let first = before.iter().position(|change| change.since == fix.since);
             before.truncate(first.unwrap_or(0));
         }
-        // A rule that already makes the plan pass was rejected as its cause, and must not cause every candidate to be
-        // rejected.
+        // A release rule that already makes the original scenario pass was rejected as the cause of the failure. Ignore
+        // that rule here, or every simplified scenario would be rejected.
         before.retain(|change| {
             case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
         });
         let mut plan = case.plan.clone();
-        // The caller's rule overrides become part of the plan.
+        // The caller's rule overrides become part of the scenario.
         for (rule, value) in &case.rules {
             plan.rules.0.retain(|(known, _)| known != rule);
             plan.rules.0.push((rule.clone(), value.clone()));
@@ -165,37 +168,39 @@ impl<'a, C: Executor> Bench<'a, C> {
         Ok(bench)
     }
 
-    /// Returns the current plan.
+    /// Returns the smallest failing scenario found so far.
     pub fn plan(&self) -> &Scenario {
         &self.held.plan
     }
 
-    /// Returns the current plan as a case.
+    /// Returns the smallest failing scenario found so far, together with its release and seed.
     pub fn case(&self) -> Case {
         self.case_of(self.held.plan.clone())
     }
 
-    /// Returns the forks of the current plan's run: one before each step, and one after the last.
+    /// Returns the simulation states saved during the current scenario's run: one before each step, and one after the
+    /// last.
     pub fn forks(&self) -> &[Fork] {
         &self.held.unfixed.forks
     }
 
-    /// Returns the verdict of the current plan.
+    /// Returns the result of running the current scenario: the violated properties and the lost records.
     pub fn verdict(&self) -> &Verdict {
         &self.held.verdict
     }
 
-    /// Returns the paths of the waits whose condition is not met when the plan runs with the fix.
+    /// Returns the JSON paths of the wait steps whose condition is not met when the scenario runs with the fix.
     pub fn unmet_when_mended(&self) -> &BTreeSet<String> {
         &self.held.unmet
     }
 
-    /// Returns the validated form of the current plan.
+    /// Returns the validated form of the current scenario.
     pub fn ready(&self) -> &ValidScenario {
         &self.held.unfixed.ready
     }
 
-    /// Returns the number of events that were skipped by starting from forks, and the number that were simulated.
+    /// Returns the number of events that were skipped by starting from saved simulation states, and the number that
+    /// were simulated.
     pub fn saved(&self) -> (u64, u64) {
         (self.skipped.load(Ordering::Relaxed), self.run.load(Ordering::Relaxed))
     }
@@ -209,7 +214,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.reason.cure()?.given_to(case)
     }
 
-    /// Runs a case, starting from the latest fork of `past` that it shares.
+    /// Runs a test case, starting from the latest saved state of the earlier run `past` up to which both have the same
+    /// steps.
     fn go(&self, case: &Case, past: Option<&ForkedRun>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
         let fork = past
@@ -223,7 +229,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         Some(gone)
     }
 
-    /// Tests one candidate. Returns `None` if it is rejected.
+    /// Tests whether one simplified scenario still fails for the same reason. Returns `None` if the scenario is
+    /// rejected.
     pub fn try_one(&self, plan: &Scenario) -> Option<Tried> {
         if *plan == self.held.plan {
             return None;
@@ -265,8 +272,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         Some(Tried { realised: gone.realised, verdict })
     }
 
-    /// Returns whether a case fails for `seed` with every condition met, and passes with the fix. With `same_verdict`,
-    /// the run must also end with `verdict`.
+    /// Returns whether a test case fails for `seed` with every wait condition met, and passes with the fix. With
+    /// `same_verdict`, the run must also end with the result `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
         let case = case.from_seed(seed);
         let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
@@ -277,13 +284,14 @@ impl<'a, C: Executor> Bench<'a, C> {
             && self.fixed(&case).is_none_or(|fixed| fixed.fails(&self.failure, self.budget) == Some(false))
     }
 
-    /// Returns how many of the seeds below `seeds` make a candidate fail.
+    /// Returns for how many of the seeds below `seeds` a simplified scenario fails.
     pub fn score(&self, tried: &Tried, seeds: u64) -> u64 {
         let case = self.case_of(tried.realised.clone());
         (0..seeds).filter(|seed| self.fails_from(&case, *seed, &tried.verdict)).count() as u64
     }
 
-    /// Tries candidates in order, and makes the first accepted one the current plan. Returns its index.
+    /// Tries simplified scenarios in order, and continues shrinking from the first one that is accepted. Returns that
+    /// scenario's index.
     pub fn first(&mut self, pass: &'static str, candidates: &[Scenario]) -> Option<usize> {
         for (number, some) in candidates.chunks(AT_ONCE).enumerate() {
             if self.stopped {
@@ -308,13 +316,13 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.stopped |= self.tries >= self.most_tries || !(self.go_on)(&progress);
     }
 
-    /// Reports progress for a pass that runs even if the callback asks to stop.
+    /// Reports progress for a shrinker pass that runs even if the progress callback asks to stop.
     pub fn say(&mut self, pass: &'static str) {
         (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
     }
 
-    /// Makes `plan` the current plan if it fails, and returns whether it does. A plan reduced to its executed steps may
-    /// name fewer clients, and so may not fail.
+    /// Makes `plan` the current scenario if it fails, and returns whether it does. A scenario reduced to its executed
+    /// steps may name fewer clients, and so may not fail.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
         let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };
@@ -334,7 +342,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     }
 }
 
-/// Returns the duration of the `run_for` step at the end of a plan, or zero if there is none.
+/// Returns the duration of the `run_for` step at the end of a scenario, or zero if there is none.
 fn final_idle_time(plan: &Scenario) -> Micros {
     match plan.steps.last() {
         Some(Step::RunFor(span)) => span.0,
@@ -342,14 +350,15 @@ fn final_idle_time(plan: &Scenario) -> Micros {
     }
 }
 
-/// Returns whether two plans have the same seed, cluster and timing options, which is required for sharing forks.
+/// Returns whether two scenarios have the same seed, cluster and timing options, which is required for one to start
+/// from a saved simulation state of the other.
 fn same_world(one: &Scenario, other: &Scenario) -> bool {
     one.seed == other.seed
         && one.cluster == other.cluster
         && (one.ties, one.phases) == (other.ties, other.phases)
 }
 
-/// Keeps at most [`MOST_FORKS`] forks, evenly spaced.
+/// Keeps at most [`MOST_FORKS`] of a run's saved simulation states, evenly spaced.
 fn spread(forks: Vec<Fork>) -> Vec<Fork> {
     let every = forks.len().div_ceil(MOST_FORKS).max(1);
     forks.into_iter().step_by(every).collect()

@@ -9,7 +9,8 @@ use crate::scenario::step::Step;
 use crate::scenario::words::{Partition, Table};
 use kafka::ids::TopicPartition;
 
-/// Returns candidates that each lack one client and the steps that mention it, or merge two identical clients.
+/// Returns variants of a scenario that each lack one client and the steps that mention that client, or merge two
+/// identical clients.
 pub fn fewer_clients(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (name, _)) in plan.cluster.clients.0.iter().enumerate() {
@@ -37,7 +38,7 @@ fn of_topic(name: &str, topic: &str) -> bool {
     name == topic || Partition::parse(name).is_ok_and(|partition| partition.0.topic.name() == topic)
 }
 
-/// Returns candidates that each lack one topic.
+/// Returns variants of a scenario that each lack one topic.
 pub fn fewer_topics(plan: &Scenario) -> Vec<Scenario> {
     let topics = &plan.cluster.topics.0;
     let without_topic = |index: usize| {
@@ -63,7 +64,7 @@ fn unassign(cluster: &mut Cluster, is: &dyn Fn(&TopicPartition) -> bool) {
     }
 }
 
-/// Returns candidates that each lack one partition. The partitions after it are renumbered.
+/// Returns variants of a scenario that each lack one partition. The later partitions are renumbered.
 pub fn fewer_partitions(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (topic, spec)) in plan.cluster.topics.0.iter().enumerate() {
@@ -91,8 +92,8 @@ pub fn fewer_partitions(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns candidates that each lack one broker, whose replicas are moved to another broker or dropped. The last
-/// candidate renumbers the brokers from 0.
+/// Returns variants of a scenario that each lack one broker, whose replicas are moved to another broker or dropped. The
+/// last variant renumbers the brokers from 0.
 pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
     let brokers: Vec<&str> = plan.cluster.brokers.0.names().collect();
     let mut candidates = Vec::new();
@@ -138,7 +139,7 @@ pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns the plan with its brokers renumbered from 0, or `None` if they already are.
+/// Returns the scenario with its brokers renumbered from 0, or `None` if they already are.
 fn numbered(plan: &Scenario) -> Option<Scenario> {
     let mut ids: Vec<i32> = plan.cluster.brokers.0.names().filter_map(broker_id).collect();
     ids.sort_unstable();
@@ -150,7 +151,7 @@ fn numbered(plan: &Scenario) -> Option<Scenario> {
     renamed(plan, &name, &new)
 }
 
-/// Returns candidates in which one topic has one replica fewer per partition.
+/// Returns variants of a scenario in which one topic has one replica fewer per partition.
 pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (_, topic)) in plan.cluster.topics.0.iter().enumerate() {
@@ -171,7 +172,8 @@ pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns candidates with fewer settings: without any, or without all, half or one of those of one settings table.
+/// Returns variants of a scenario with fewer settings: no settings at all, or one settings table with all, half or one
+/// of its settings removed.
 pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let places = places(&plan.cluster);
@@ -214,8 +216,9 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     places
 }
 
-/// Returns candidates without some or all of the `in_force` properties, which the release does not guarantee. This pass
-/// runs first: a shortened plan would violate such a property in every release, just for lack of time.
+/// Returns variants of a scenario without some or all of its `in_force` properties, which are checked although the
+/// release does not guarantee them. This shrinker pass runs first: a shortened scenario would violate such a property
+/// in every release, just for lack of time.
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();
@@ -227,8 +230,8 @@ pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     all.into_iter().chain((0..plan.in_force.len()).map(without)).collect()
 }
 
-/// Returns candidates with the default network or disks, or without per-node releases, rule overrides, the controller's
-/// placement or a consumer's redundant assignment.
+/// Returns variants of a scenario with the default network or disks, or without per-node releases, rule overrides, the
+/// controller's placement or a consumer's redundant assignment.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut with = |change: &dyn Fn(&mut Scenario)| {
@@ -261,7 +264,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns candidates with less randomness: seed 0, and no random tie-breaks or timer phases.
+/// Returns variants of a scenario with less randomness: seed 0, and no random tie-breaks or timer offsets.
 pub fn calmer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (seed, ties, phases) in [

@@ -1,9 +1,9 @@
 //! Shrinker pass that replaces a wait for a duration with a wait for a condition.
 //!
 //! The candidates are conditions that hold at the end of the wait but not at its start: a record is acknowledged, a
-//! broker leads, the ISR has changed, a session has expired, a log has grown. The plan must still fail in the same way,
-//! and for no fewer seeds. The condition that fails for the most seeds is chosen, and among equals the most readable
-//! one.
+//! broker leads, the ISR has changed, a session has expired, a log has grown. The scenario must still fail in the same
+//! way, and for no fewer seeds. The condition with which the scenario fails for the most seeds is chosen, and among
+//! equals the most readable one.
 
 use super::Executor;
 use super::bench::Bench;
@@ -20,7 +20,7 @@ use crate::why::case::era_of;
 use kafka::broker::view::Role as ReplicaRole;
 use kafka::ids::TopicPartition;
 
-/// Tries to replace every timed wait of the plan with a condition.
+/// Tries to replace every timed wait of the scenario with a condition.
 pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
@@ -33,8 +33,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns candidates with weaker conditions: fewer parts of a compound condition, or fewer fields of a replica's or
-/// partition's state.
+/// Returns variants of a scenario with weaker wait conditions: fewer parts of a compound condition, or fewer fields of
+/// a replica's or partition's state.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -110,7 +110,7 @@ fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     if best(bench, "conditions", &single, false) {
         return;
     }
-    // No single condition works, so try pairs of conditions.
+    // No single condition can replace the timed wait, so try pairs of conditions.
     conditions.truncate(6);
     let pairs = conditions.iter().enumerate().flat_map(|(place, one)| {
         conditions[place + 1..].iter().map(move |other| Condition::All(vec![one.clone(), other.clone()]))
@@ -119,7 +119,8 @@ fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     best(bench, "conditions", &pairs, false);
 }
 
-/// Returns whether a condition depends on the number of records, so that a plan with fewer records could never meet it.
+/// Returns whether a condition depends on the number of records, so that a scenario with fewer records could never
+/// meet the condition.
 fn counts(condition: &Condition) -> bool {
     match condition {
         Condition::Replica(is) => {
@@ -145,7 +146,7 @@ fn acknowledged<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     best(bench, "conditions", &candidates, false);
 }
 
-/// Returns one candidate per condition, in which the step at `index` waits for that condition.
+/// Returns one variant of the scenario per condition, in which the step at `index` waits for that condition.
 fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Condition>) -> Vec<Scenario> {
     let with = |condition| {
         let mut plan = plan.clone();
@@ -155,7 +156,7 @@ fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Conditi
     conditions.map(with).collect()
 }
 
-/// Returns candidate conditions that describe the state at a fork, the most readable first.
+/// Returns wait conditions that are true in the saved simulation state `now`, the most readable first.
 fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> Vec<Condition> {
     let look = Look(&now.world);
     let nodes = &now.world.nodes;

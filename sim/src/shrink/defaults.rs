@@ -1,8 +1,9 @@
-//! Makes defaults explicit in a shrunk scenario if they differ between releases and affect a verdict. The values are
-//! those of the failing release.
+//! Makes default settings explicit in a shrunk scenario if they differ between releases and affect an expected result
+//! (`verdicts`). The values are those of the failing release.
 //!
-//! A scenario's verdicts should show the effect of the rule that the failure depends on. Otherwise they would also show
-//! changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
+//! A scenario's expected results should show the effect of the release rule that the failure depends on. Without
+//! explicit settings they would also show changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and
+//! `acks=all` from 3.0 on.
 
 use super::Executor;
 use super::tell::outcomes;
@@ -19,8 +20,8 @@ struct Default {
     value: &'static str,
 }
 
-/// Returns the scenario with the defaults that affect a verdict set explicitly. Its result in the failing release is
-/// unchanged.
+/// Returns the scenario with explicit values for the default settings that affect its result in some release. The
+/// result in the failing release is unchanged.
 pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
     let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();

@@ -1,4 +1,5 @@
-//! The shrinker: reduces a failing plan to the smallest scenario that fails in the same way and for the same reason.
+//! The shrinker: reduces a failing scenario to the smallest scenario that fails in the same way and for the same
+//! reason.
 //!
 //! 1. [`crate::why::search`] finds the reason: the rule that fixes the failure, or the known flaw. The reason is
 //!    preserved throughout: a candidate must violate the same property, pass with the fix, and fail with every earlier
@@ -7,11 +8,12 @@
 //!    ([`steps`]), brokers, topics, partitions, replicas, clients, settings, network and disk options ([`cluster`]),
 //!    records ([`records`]) and waits ([`waits`]). Candidates run leniently, and only the steps that were carried out
 //!    are kept.
-//! 3. Durations are replaced with conditions ([`conditions`]) and node names with roles ([`roles`]), if the plan still
-//!    fails in the same way and for no fewer seeds.
-//! 4. [`tell`] turns the plan into a scenario: remarks taken from the story, a title, and verdicts for all releases.
+//! 3. Durations are replaced with conditions ([`conditions`]) and node names with roles ([`roles`]), if the scenario
+//!    still fails in the same way and for no fewer seeds.
+//! 4. [`tell`] completes the scenario with remarks from the run's printed story, a title, and the expected results
+//!    (`verdicts`) for all releases.
 //!
-//! Shrinking is deterministic. Candidates are pure functions of the plan, and the first one that fails is taken,
+//! Shrinking is deterministic. Candidates are pure functions of the scenario, and the first one that fails is taken,
 //! however many run in parallel. The budget is counted in tries, so only a wall-clock limit can make two runs stop at
 //! different points.
 
@@ -42,21 +44,21 @@ use bench::Bench;
 /// The progress of the shrinker.
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// The name of the current pass.
+    /// The name of the shrinker pass that is running.
     pub pass: &'static str,
-    /// The number of candidates tried so far.
+    /// The number of candidate scenarios that the shrinker has tried so far.
     pub tries: u64,
-    /// The number of steps in the current plan.
+    /// The number of steps in the current scenario.
     pub steps: usize,
 }
 
 /// The input and the limits for the shrinker.
 pub struct Order<'a> {
-    /// The failing case to shrink.
+    /// The failing test case to shrink.
     pub case: Case,
-    /// The failure to preserve. If `None`, the most severe failure of the case is used.
+    /// The failure to preserve. If `None`, the most severe failure of the test case is used.
     pub failure: Option<Failure>,
-    /// The maximum number of candidates to try.
+    /// The maximum number of candidate scenarios that the shrinker tries.
     pub most_tries: u64,
     /// A callback that receives progress reports and returns whether to continue.
     pub go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
@@ -65,28 +67,29 @@ pub struct Order<'a> {
 /// The result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
-    /// The shrunk scenario, with its title, remarks and verdicts.
+    /// The shrunk scenario, with its title, remarks and expected results (`verdicts`).
     pub scenario: Scenario,
-    /// The shrunk case from which the scenario was made.
+    /// The shrunk test case (steps, release and seed) from which the scenario was made.
     pub case: Case,
     /// The failure that the shrunk scenario has.
     pub failure: Failure,
     /// The cause of the failure, if one was found.
     pub reason: Reason,
-    /// The number of candidates that were tried.
+    /// The number of candidate scenarios that the shrinker tried.
     pub tries: u64,
-    /// The number of events that were skipped by starting from forks, and the number that were simulated.
+    /// The number of events that were skipped by starting from saved simulation states, and the number that were
+    /// simulated.
     pub saved: (u64, u64),
-    /// The number of seeds for which the failing release has the scenario's verdict.
+    /// The number of seeds for which the failing release gives the scenario's expected result.
     pub seeds: u64,
     /// The number of seeds tested, starting at 0: [`SEEDS`], or [`FEW_SEEDS`] if shrinking was stopped early.
     pub of_seeds: u64,
-    /// Whether shrinking was stopped before it ran out of candidates.
+    /// Whether shrinking was stopped before all simplifications had been tried.
     pub cut_short: bool,
 }
 
 impl Shrunk {
-    /// Summarizes the result in two lines. `before` is the number of steps in the original plan.
+    /// Summarizes the result in two lines. `before` is the number of steps in the original scenario.
     pub fn in_words(&self, before: usize) -> Vec<String> {
         let Shrunk { scenario, case, failure, reason, .. } = self;
         let steady = match (self.seeds, self.of_seeds) {
@@ -114,7 +117,7 @@ pub const SEEDS: u64 = 100;
 /// The number of seeds with which the shrunk scenario is tested if shrinking was stopped early.
 pub const FEW_SEEDS: u64 = 20;
 
-/// Runs a case and returns its failure, the cause of that failure, and the number of events in the run.
+/// Runs a test case and returns its failure, the cause of that failure, and the number of events in the run.
 ///
 /// # Errors
 /// If the case does not fail, or does not have the failure `asked`.
@@ -122,11 +125,11 @@ pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason
     diagnosis(case, asked).map(|Diagnosis { failure, reason, events, .. }| (failure, reason, events))
 }
 
-/// The failure of a case, and its cause.
+/// The failure of a test case, and its cause.
 pub(crate) struct Diagnosis {
     pub failure: Failure,
     pub reason: Reason,
-    /// The test that the cause has passed, if one was found.
+    /// The result of the reruns that confirmed the cause, if a cause was found.
     pub support: Option<Support>,
     /// The number of events in the failing run.
     pub events: u64,
@@ -172,7 +175,7 @@ fn names(result: &RunResult) -> Vec<&'static str> {
     Failure::all(result).iter().map(Failure::name).chain((!ends).then_some(NEVER_ENDS)).collect()
 }
 
-/// Shrinks a failing case to a minimal scenario that fails for the same reason.
+/// Shrinks a failing test case to a minimal scenario that fails for the same reason.
 ///
 /// # Errors
 /// If the case does not fail, or does not have the requested failure.
@@ -181,7 +184,8 @@ pub fn shrink<C: Executor>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
     let mut bench = Bench::new(case, failure, reason, events, crew, most_tries, go_on)?;
     reduce::all(&mut bench);
-    // A failure that was too rare to be attributed often recurs reliably in the smaller plan.
+    // A failure that was too rare for its cause to be found often recurs reliably in the shrunk scenario, so search for
+    // the cause again.
     if bench.reason.cure().is_none() && !bench.stopped {
         bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
     }

@@ -1,11 +1,12 @@
-//! Shrinker pass that sends fewer records, and named ones, so that the story can name a record that is lost.
+//! Shrinker pass that sends fewer records, and names them, so that the printed story of the run can name a record that
+//! is lost.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Produce, Step, Workload};
 use crate::scenario::words::Many;
 use std::collections::BTreeSet;
 
-/// Returns candidates in which one `produce` or `workload` step sends less.
+/// Returns variants of a scenario in which one `produce` or `workload` step sends fewer records.
 pub fn fewer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -107,7 +108,7 @@ fn smaller_workload(plan: &Scenario, workload: &Workload) -> Vec<Step> {
     all
 }
 
-/// Returns the first of the names `m1`, `m2`, ... that no record in the plan has.
+/// Returns the first of the names `m1`, `m2`, ... that no record in the scenario has.
 fn free_name(plan: &Scenario) -> String {
     let mut taken = BTreeSet::new();
     fn collect(steps: &[Step], taken: &mut BTreeSet<String>) {
@@ -124,5 +125,5 @@ fn free_name(plan: &Scenario) -> String {
     }
     collect(&plan.steps, &mut taken);
     let free = (1..).map(|number| format!("m{number}")).find(|name| !taken.contains(name));
-    free.expect("there is always another number")
+    free.expect("an unused record name always exists")
 }

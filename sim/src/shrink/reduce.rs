@@ -1,13 +1,14 @@
 //! The order of the shrinker's passes. Each pass repeats until it finds nothing, and so does the whole sequence.
 //!
-//! A plan that fails for every seed must keep doing so. A plan whose failure depends on the seed is first reduced with
-//! that one seed. Then conditions make it fail for more seeds, and those seeds are preserved.
+//! A scenario that fails for every seed must keep doing so. A scenario whose failure depends on the seed is first
+//! reduced with that one seed. Then wait conditions make it fail for more seeds, and it must keep failing for those
+//! seeds.
 
 use super::bench::Bench;
 use super::{Executor, cluster, conditions, records, roles, steps, waits};
 use crate::scenario::file::Scenario;
 
-/// The number of seeds used to measure how reliably a plan fails.
+/// The number of seeds used to measure how reliably a scenario fails.
 pub const ROBUST: u64 = 20;
 
 /// Runs all passes of the shrinker.
@@ -15,7 +16,7 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     bench.seeds = failing(bench);
     let is_robust = bench.seeds.len() as u64 == ROBUST;
     if !is_robust {
-        // A plan that fails for only some seeds does so by chance, so those seeds need not be preserved.
+        // A scenario that fails for only some seeds does so by chance, so those seeds need not be preserved.
         bench.seeds.clear();
     }
     each(bench, "in force", cluster::less_in_force);
@@ -36,13 +37,14 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
         bench.seeds = failing(bench);
         remove_randomness(bench);
         smaller(bench);
-        // Roles come last: a role makes the plan depend on its partition, which could then not be removed.
+        // Replace node names with roles (such as "the leader") last: a role refers to a partition, which could then not
+        // be removed from the scenario.
         roles::all(bench);
     });
 }
 
-/// Removes steps, cluster parts and records, but keeps what makes the failure reproducible: settings, holds and wait
-/// durations.
+/// Removes steps, cluster parts and records from a scenario, but keeps what makes the failure reproducible: settings,
+/// `hold` steps and wait durations.
 fn fewer<C: Executor>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
@@ -50,7 +52,7 @@ fn fewer<C: Executor>(bench: &mut Bench<'_, C>) {
     });
 }
 
-/// Runs the passes that only make a plan smaller, until none of them changes it.
+/// Runs the passes that only make a scenario smaller, until none of them changes it.
 fn smaller<C: Executor>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
@@ -73,7 +75,7 @@ fn big_pieces<C: Executor>(bench: &mut Bench<'_, C>) {
     each(bench, "brokers", cluster::fewer_brokers);
 }
 
-/// Repeats `passes` until they leave the plan unchanged or shrinking is stopped.
+/// Repeats `passes` until they leave the scenario unchanged or shrinking is stopped.
 fn to_a_fixpoint<'b, C: Executor>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Bench<'b, C>)) {
     loop {
         let before = bench.plan().clone();
@@ -84,12 +86,13 @@ fn to_a_fixpoint<'b, C: Executor>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut
     }
 }
 
-/// Switches to seed 0 and no random tie-breaks if the plan still fails, so that the failure does not depend on chance.
+/// Switches to seed 0 and no random tie-breaks if the scenario still fails, so that the failure does not depend on
+/// chance.
 fn remove_randomness<C: Executor>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
 }
 
-/// Returns the seeds below [`ROBUST`] for which the current plan fails.
+/// Returns the seeds below [`ROBUST`] for which the current scenario fails.
 pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     let (case, held) = (bench.case(), &*bench);
     let verdict = held.verdict();
@@ -98,7 +101,8 @@ pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
 }
 
-/// Adopts the first accepted candidate and generates new candidates from it, until none is accepted.
+/// Continues shrinking from the first simplified scenario that still fails, and repeats until no simplification is
+/// accepted.
 pub fn each<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

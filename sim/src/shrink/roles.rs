@@ -28,7 +28,7 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns the node that a step acts on, if a role can replace its name. That is the case for steps on a running node.
+/// Returns the node that a step acts on, if a role can replace its name. That is true of steps on a running node.
 fn role_of(step: &mut Step) -> Option<&mut Role> {
     match step {
         Step::Kill(role)
@@ -41,7 +41,7 @@ fn role_of(step: &mut Step) -> Option<&mut Role> {
     }
 }
 
-/// Returns the roles that a node has at a fork: partition leader first, then controller.
+/// Returns the roles that a node has in the saved simulation state `now`: partition leader first, then controller.
 fn roles(name: &str, now: &Fork) -> Vec<Role> {
     let look = Look(&now.world);
     let Some(node) = now.world.nodes.find(name) else { return Vec::new() };

@@ -7,7 +7,7 @@ use crate::scenario::file::Scenario;
 use crate::scenario::step::{Messages, RunUntil, Step, SurvivesWord, When};
 
 /// Drops the steps after the failure: finds the shortest prefix that still fails, by bisection. Each try starts from a
-/// fork, so it runs only the remaining part.
+/// saved simulation state, so it runs only the remaining steps.
 pub fn cut_the_end<C: Executor>(bench: &mut Bench<'_, C>) {
     let (mut fails, mut holds) = (bench.plan().steps.len(), 0);
     while holds + 1 < fails && !bench.stopped {
@@ -24,7 +24,7 @@ fn prefix(plan: &Scenario, length: usize) -> Scenario {
     Scenario { steps: plan.steps[..length.min(plan.steps.len())].to_vec(), ..plan.clone() }
 }
 
-/// Drops chunks of steps, starting with halves of the plan.
+/// Drops chunks of steps, starting with halves of the scenario.
 pub fn drop_chunks<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut size = bench.plan().steps.len() / 2;
     while size > 0 && !bench.stopped {
@@ -47,8 +47,8 @@ pub fn drop_chunks<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns candidates with a simpler step, with a shorter or inlined trigger, or without a pair of steps that cancel
-/// each other out.
+/// Returns variants of a scenario with a simpler step, with a shorter or inlined `when` step, or without a pair of
+/// steps that cancel each other out.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut replaced = |index: usize, steps: Vec<Step>| {
@@ -116,7 +116,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
         }
     }
     candidates.extend(awaited(plan));
-    // Pairs in which the second step undoes the first.
+    // Find pairs of steps in which the second step undoes the first.
     let undoes = |one: &Step, other: &Step| {
         matches!(
             (one, other),
@@ -139,8 +139,8 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns candidates in which a trigger becomes a `run_until` for its condition, followed by its steps, placed before
-/// one of the later `run_for` steps.
+/// Returns variants of a scenario in which a `when` step becomes a `run_until` for its condition, followed by its
+/// steps, placed before one of the later `run_for` steps.
 fn awaited(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {

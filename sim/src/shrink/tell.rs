@@ -1,13 +1,14 @@
-//! Turns a shrunk plan into a scenario that can be read and committed.
+//! Turns the shrinker's result into a scenario file that is readable enough to be committed.
 //!
 //! 1. Records are renamed `m1`, `m2`, ... in the order in which they are sent.
-//! 2. Two remarks for the failing release are taken from the story: one at the deciding event, and one with the outcome
-//!    at the end.
+//! 2. Two remarks for the failing release are taken from the run's printed story: one at the deciding event, and one
+//!    with the outcome at the end.
 //! 3. The title, the lesson and the reading list are derived from the property and the rule.
-//! 4. Verdicts are found by running all releases. Both sides of every change of verdict are listed, the failing release
-//!    first. Defaults that affect the verdicts are made explicit ([`super::defaults`]).
-//! 5. The verdicts are tested with many seeds. A release whose verdict depends on the seed is left out. If that is the
-//!    failing release, the scenario's description says so instead.
+//! 4. The expected results (`verdicts`) are found by running all releases. The releases on both sides of every change
+//!    of result are listed, the failing release first. Defaults that affect the results are made explicit
+//!    ([`super::defaults`]).
+//! 5. The expected results are tested with many seeds. A release whose result depends on the seed is left out. If that
+//!    is the failing release, the scenario's description says so instead.
 
 use super::bench::Bench;
 use super::defaults::written_down;
@@ -31,7 +32,7 @@ use crate::why::failure::Failure;
 use crate::why::slice::{Part, Slice, slice};
 use kafka::era::{Era, Release};
 
-/// Turns the shrinker's final plan into a complete scenario.
+/// Turns the shrinker's final list of steps into a complete scenario, with a title, remarks and expected results.
 pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
@@ -66,7 +67,7 @@ pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     }
 }
 
-/// Returns the plan with its records renamed `m1`, `m2`, ... in order.
+/// Returns the scenario with its records renamed `m1`, `m2`, ... in order.
 fn with_short_record_names(plan: &Scenario) -> Scenario {
     fn collect(steps: &[Step], names: &mut Vec<String>) {
         for step in steps {
@@ -118,7 +119,8 @@ fn without_times(text: &str) -> String {
     left
 }
 
-/// Adds remarks, taken from the story, for the deciding event and for the outcome.
+/// Adds remarks to a shrunk scenario for the event that decided the failure and for the outcome. Their text comes from
+/// the run's printed story.
 fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     let only_here = |text: String| Sentence::InEra(Table(vec![(name_of(release), text)]));
     let decided = slice.told.iter().find(|told| told.part == Part::Removal && told.decided.is_some());
@@ -205,8 +207,8 @@ fn ready(scenario: &Scenario, release: Release) -> Option<ValidScenario> {
     validate(parsed, Some(&Era::of(release)), &[]).ok()
 }
 
-/// Returns the verdict of the scenario in a release, or `None` if the outcome cannot be expressed as a verdict in a
-/// file.
+/// Returns the result of running the scenario in a release, or `None` if that result cannot be written in the
+/// `verdicts` section of a scenario file.
 fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> {
     let ready = ready(scenario, release)?;
     let era = ready.asked.as_ref().expect("the scenario was validated for a release");
@@ -214,7 +216,7 @@ fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> 
     (result.unmet.is_none() && result.nameless_losses == 0).then_some(result.verdict)
 }
 
-/// Returns the verdict of the scenario in each of `releases`.
+/// Returns the result (violated properties and lost records) of running the scenario in each of `releases`.
 pub(super) fn outcomes<C: Executor>(
     scenario: &Scenario,
     releases: &[Release],
@@ -224,8 +226,8 @@ pub(super) fn outcomes<C: Executor>(
     crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
-/// Returns the verdicts to list: those of the failing release, the newest release, and both sides of every change of
-/// verdict.
+/// Returns the expected results to list in a scenario's `verdicts`: those of the failing release, of the newest
+/// release, and of the releases on both sides of every change of result.
 fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
     let outcomes = outcomes(scenario, &all, crew);
@@ -244,8 +246,8 @@ fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec
     told
 }
 
-/// Returns the number of seeds for which the failing release has its verdict. Removes the verdicts of other releases
-/// that hold for fewer seeds.
+/// Returns the number of seeds for which the failing release gives its expected result. Removes the expected results
+/// (`verdicts`) of other releases that hold for fewer seeds.
 fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,

@@ -1,4 +1,5 @@
-//! Shrinker passes for waits: merge, shorten and round them, or lengthen them if the plan then fails for more seeds.
+//! Shrinker passes for waits: merge, shorten and round them, or lengthen them if the scenario then fails for more
+//! seeds.
 
 use super::Executor;
 use super::bench::Bench;
@@ -10,7 +11,7 @@ use crate::scenario::words::Span;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// Round durations in milliseconds, in ascending order.
+/// The round durations to which the shrinker changes waits, in milliseconds and in ascending order.
 const ROUND: &[i64] =
     &[1, 5, 10, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 20_000, 30_000, 60_000, 120_000];
 
@@ -18,7 +19,7 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
     ROUND.iter().map(|millis| Span(Micros::from_millis(*millis)))
 }
 
-/// The number of candidates that are run with all seeds between two calls of the progress callback.
+/// The number of candidate scenarios that are run with all seeds between two calls of the progress callback.
 const AT_ONCE: usize = 4;
 
 /// The default time limit of a `run_until` step.
@@ -62,7 +63,7 @@ pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns candidates in which two adjacent waits are merged, or one wait is shortened or rounded.
+/// Returns variants of a scenario in which two adjacent waits are merged, or one wait is shortened or rounded.
 pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, pair) in plan.steps.windows(2).enumerate() {
@@ -93,7 +94,7 @@ pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Lengthens waits if the plan then fails for more seeds.
+/// Lengthens waits if the scenario then fails for more seeds.
 pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped && (bench.seeds.len() as u64) < ROBUST {
@@ -114,8 +115,8 @@ pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Adopts the candidate that fails for the most seeds, if it fails for at least as many as the current plan (more, with
-/// `only_more`). Returns whether a candidate was adopted.
+/// Continues shrinking from the candidate scenario that fails for the most seeds, if it fails for at least as many as
+/// the current scenario (more, with `only_more`). Returns whether a candidate was adopted.
 pub fn best<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

@@ -1,4 +1,4 @@
-//! A case: a plan, a release and a seed, which can be run repeatedly and with changes.
+//! A test case ([`Case`]): a scenario, a Kafka release and a seed, which can be run repeatedly and with changes.
 //!
 //! Runs of a case are lenient. A step that cannot be carried out is skipped, and optionally so is a condition that is
 //! not met, which is common when a rule has been overridden. Remarks for the reader and expectations do not affect a
@@ -18,24 +18,25 @@ use crate::scenario::words::Table;
 use kafka::era::{Era, Release};
 use std::sync::Arc;
 
-/// A plan, a release and a seed: everything needed to repeat a run.
+/// A scenario, a release and a seed: everything needed to repeat a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Case {
     /// The scenario to run.
     pub plan: Scenario,
     /// The Kafka release to simulate.
     pub release: Release,
-    /// Rule overrides, in addition to those in the plan.
+    /// Overrides of release-dependent rules, in addition to those in the scenario.
     pub rules: Vec<Override>,
     /// The seed of the run.
     pub seed: u64,
 }
 
-/// The event budget of a rerun: a factor on the events of the first run, and a constant that is added.
+/// The event limit of a rerun: a factor that multiplies the event count of the first run, and a constant that is added.
 const RERUN_BUDGET: (u64, u64) = (4, 200_000);
 
 impl Case {
-    /// Creates a case from a scenario, without its remarks, expectations and verdicts.
+    /// Creates a test case from a scenario, without the scenario's remarks, expectations and expected results
+    /// (`verdicts`).
     pub fn of(scenario: &Scenario, era: &Era, seed: u64) -> Case {
         let mut plan = without_remarks(scenario);
         plan.phases = scenario.phases_from(seed);
@@ -44,7 +45,7 @@ impl Case {
         Case { plan, release: era.release, rules: Vec::new(), seed }
     }
 
-    /// Returns a copy of the case with additional rule overrides.
+    /// Returns a copy of the test case that also overrides the given release-dependent rules.
     #[must_use]
     pub fn with(&self, rules: &[Override]) -> Case {
         let mut case = self.clone();
@@ -52,7 +53,7 @@ impl Case {
         case
     }
 
-    /// Returns a copy of the case for another release.
+    /// Returns a copy of the test case for another release.
     #[must_use]
     pub fn in_release(&self, release: Release) -> Case {
         let mut case = self.clone();
@@ -61,16 +62,16 @@ impl Case {
         case
     }
 
-    /// Returns a copy of the case with another seed.
+    /// Returns a copy of the test case with another seed.
     #[must_use]
     pub fn from_seed(&self, seed: u64) -> Case {
         Case { seed, ..self.clone() }
     }
 
-    /// Validates the case.
+    /// Validates the test case.
     ///
     /// # Errors
-    /// If the plan is not valid with the case's release and rule overrides.
+    /// If the scenario is not valid with the release and the rule overrides of the test case.
     pub fn ready(&self) -> Result<ValidScenario, Problem> {
         let source = Source::of("plan", "");
         let positions = Arc::new(Positions::of(""));
@@ -78,7 +79,7 @@ impl Case {
         validate(parsed, Some(&Era::of(self.release)), &self.rules)
     }
 
-    /// Runs the case from the start. Returns `None` if the case is invalid.
+    /// Runs the test case from the start. Returns `None` if the case is invalid.
     pub fn run(&self, going: Going<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
         let Going { record, budget, forgiving, keep, .. } = going;
@@ -90,13 +91,13 @@ impl Case {
         ))
     }
 
-    /// Runs the case from the start within `budget`, calling `onlooker` after every event; the callback can stop the
-    /// run. Returns `None` if the case is invalid.
+    /// Runs the test case from the start within `budget`, calling `onlooker` after every event; the callback can stop
+    /// the run. Returns `None` if the case is invalid.
     pub fn watched(&self, budget: Budget, onlooker: Onlooker<'_>) -> Option<Gone> {
         self.go(Going { budget, ..Going::default() }, onlooker)
     }
 
-    /// Like [`Case::watched`], with more options, such as a fork of this case to start from.
+    /// Like [`Case::watched`], with more options, such as a saved simulation state (a fork) to start from.
     pub(super) fn go(&self, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
         let Going { record, count_notes, budget, from, reseed, keep, .. } = going;
@@ -113,18 +114,19 @@ impl Case {
         Some(go(&ready, era_of(&ready), self.seed, going))
     }
 
-    /// Returns whether the case fails with `failure`, or `None` if it is invalid or cannot run to its end.
+    /// Returns whether the test case fails with `failure`, or `None` if it is invalid or cannot run to its end.
     pub fn fails(&self, failure: &Failure, budget: Budget) -> Option<bool> {
         let gone = self.run(Going { budget, forgiving: true, ..Going::default() })?;
         (gone.result.unmet.is_none()).then(|| failure.is_in(&gone.result))
     }
 
-    /// Returns the budget for reruns of a case whose first run took `events` events.
+    /// Returns the limits for reruns of a test case whose first run took `events` events.
     pub fn budget(events: u64) -> Budget {
         Budget { events: events * RERUN_BUDGET.0 + RERUN_BUDGET.1, ..Budget::default() }
     }
 
-    /// Runs the case once with the default budget. `record` enables recording of the story.
+    /// Runs the test case once with the default limits. With `record`, the events are kept so that the run can be
+    /// printed.
     ///
     /// # Errors
     /// If the case is invalid.
@@ -135,7 +137,7 @@ impl Case {
     }
 }
 
-/// Returns the era for which a case was validated.
+/// Returns the Kafka release, with its rules ([`Era`]), for which a test case was validated.
 pub fn era_of(ready: &ValidScenario) -> &Era {
     ready.asked.as_ref().expect("a case is validated with its era")
 }
@@ -157,7 +159,7 @@ fn without_remarks(scenario: &Scenario) -> Scenario {
 fn steps_without_remarks(steps: &[Step]) -> Vec<Step> {
     let mut left = Vec::new();
     for step in steps {
-        // Any step of a case may be without effect, so the wrapper that marks a step as optional is dropped.
+        // Any step of a test case may be without effect, so the wrapper that marks a step as optional is dropped.
         match step.bare() {
             step if step.kind() == Kind::Words => {}
             // An empty condition is met at once.

@@ -1,5 +1,5 @@
-//! The causes of a failing trial: for every property that it violates, the cause that [`super::search`] finds, or none.
-//! Then the failure is *unattributed*.
+//! Finds the causes of a failing trial: for every violated property, the cause that [`super::search`] finds. A failure
+//! for which no cause is found is *unattributed*.
 //!
 //! The most severe failure comes first. Other violations that its fix prevents count as its consequences if they are in
 //! the same partition; otherwise they get their own search. Violations that remain with the fix are attributed
@@ -84,7 +84,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         };
         let fixed = cure.given_to(&base).expect("the fix was tested");
         let names = search.fails_by(&fixed).expect("the fix was tested");
-        // The strongest failure remains with the fix if something else causes it again much later.
+        // The most severe failure remains despite the fix if something else causes that failure again much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
         let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);

@@ -15,15 +15,15 @@ use kafka::time::Time;
 /// The estimated probability of the failure at one point of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Chance {
-    /// The time of the fork.
+    /// The simulated time at which the run was forked to estimate the probability.
     pub at: Time,
-    /// The number of events before the fork.
+    /// The number of simulation events before the run was forked.
     pub events: u64,
-    /// The index of the step that was waiting at the fork.
+    /// The index of the scenario step that was waiting when the run was forked.
     pub step: usize,
-    /// The number of continuations from the fork that failed.
+    /// How many of the reruns from this point of the run failed.
     pub failed: u32,
-    /// The number of continuations that were run from the fork.
+    /// How many reruns, each with another seed, started from this point of the run.
     pub futures: u32,
 }
 
@@ -34,7 +34,8 @@ impl Chance {
     }
 }
 
-/// Estimates the probability of `failure` at about `moments` points of the run, with `futures` continuations from each.
+/// Estimates the probability of `failure` at about `moments` points of the run, by continuing the run `futures` times
+/// from each point with other seeds.
 ///
 /// # Errors
 /// If the case is invalid.
@@ -52,7 +53,7 @@ pub fn chances<C: Executor>(
         case.seed,
         Going { forgiving: true, budget, keep: Keep::Steps, ..Going::default() },
     );
-    // The events of cluster startup are not part of the story, so no forks are taken there.
+    // The events of cluster startup are not printed in the story of the run, so the run is not forked during startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
     let told = first.result.events - from;
     let every = (told / moments.max(1)).max(1);
@@ -65,7 +66,7 @@ pub fn chances<C: Executor>(
             forgiving: true,
             budget,
             from: Some(fork),
-            // Seed 0 has no jitter, so continuations start at seed 1.
+            // Seed 0 has no network jitter, so the reruns from a fork start at seed 1.
             reseed: Some(1 + future),
             ..Going::default()
         };
@@ -89,7 +90,7 @@ pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
     let rises =
         chances.windows(2).enumerate().map(|(index, pair)| (index + 1, pair[0].percent(), pair[1].percent()));
     let most = rises.filter(|(_, from, to)| to >= &(from + 25));
-    // Of equal rises, take the first.
+    // If several rises in probability are equally large, take the earliest.
     most.min_by_key(|(index, from, to)| (100 - (to - from), *index))
 }
 

@@ -1,4 +1,5 @@
-//! The rule values that later releases change. A failing case is run again with them to find its fix.
+//! The release-dependent rules whose values change in later Kafka releases. A failing test case is run again with the
+//! later values to find its fix.
 
 use super::case::Case;
 use crate::scenario::eras::{self, Override, can_run};
@@ -7,38 +8,38 @@ use kafka::rules::{RuleInfo, RuleValue, Rules, Subject, quorum};
 use std::fmt;
 use std::sync::LazyLock;
 
-/// A rule whose value differs in a later release.
+/// A release-dependent rule (a behaviour of Kafka) whose value differs in a later release.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Change {
-    /// The name of the rule.
+    /// The name of the release-dependent rule that changes.
     pub rule: &'static str,
     /// The rule's value in the failing release.
     pub from: &'static str,
     /// The rule's value in the later release.
     pub to: &'static str,
-    /// The KIP or KAFKA number.
+    /// The KIP or KAFKA issue that changed the behaviour.
     pub source: &'static str,
     /// The first simulated release after the failing one that has the new value.
     pub since: Release,
 }
 
 impl Change {
-    /// Returns the change as a rule override.
+    /// Returns an override that sets the release-dependent rule to its later value.
     pub fn as_override(&self) -> Override {
         (self.rule.to_owned(), self.to.to_owned())
     }
 
-    /// Returns the subject area of the changed rule.
+    /// Returns the part of Kafka that the changed release rule belongs to.
     pub(super) fn subject(&self) -> Subject {
         info(self.rule).subject
     }
 
-    /// Returns the sentence that describes what the changed rule decides.
+    /// Returns the sentence that describes which behaviour of Kafka the changed release rule decides.
     pub(crate) fn question(&self) -> &'static str {
         info(self.rule).about.trim()
     }
 
-    /// Returns whether the changed rule is about transactions or producing.
+    /// Returns whether the changed release rule is about transactions or producing.
     pub(super) fn is_about_writing(&self) -> bool {
         matches!(self.subject(), Subject::Transactions | Subject::Producing)
     }
@@ -54,7 +55,7 @@ impl Change {
     }
 }
 
-/// Returns the description of the value `name` of a rule.
+/// Returns the description of the value `name` of a release-dependent rule.
 ///
 /// # Panics
 /// If the rule or the value does not exist.
@@ -73,7 +74,8 @@ impl fmt::Display for Change {
     }
 }
 
-/// Returns every rule value that a later release has and this case does not, in release order.
+/// Returns every value of a release-dependent rule that a later release has and this test case does not, in release
+/// order.
 pub fn later(case: &Case) -> Vec<Change> {
     let own = rules_of(case).values();
     let mut changes: Vec<Change> = Vec::new();
@@ -94,7 +96,7 @@ pub fn later(case: &Case) -> Vec<Change> {
     changes
 }
 
-/// Returns the rules of a case: those of its release, with its overrides applied.
+/// Returns the release-dependent rules of a test case: those of its Kafka release, with its overrides applied.
 pub fn rules_of(case: &Case) -> Rules {
     let mut rules = Rules::of(case.release);
     for (rule, value) in case.plan.rules.0.iter().chain(&case.rules) {
@@ -103,12 +105,12 @@ pub fn rules_of(case: &Case) -> Rules {
     rules
 }
 
-/// Returns whether the case uses a KRaft metadata quorum.
+/// Returns whether the test case uses a KRaft metadata quorum.
 pub(super) fn has_quorum(case: &Case) -> bool {
     eras::has_quorum(&case.plan, &Era::of(case.release))
 }
 
-/// Returns the case's release and all later ones, in order. For a ZooKeeper cluster, only releases that support
+/// Returns the test case's release and all later ones, in order. For a ZooKeeper cluster, only releases that support
 /// ZooKeeper.
 pub fn rungs(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
     let (from, has_quorum) = (case.release, has_quorum(case));
@@ -116,12 +118,12 @@ pub fn rungs(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
     later.filter(move |release| has_quorum || Era::of(*release).has_zookeeper())
 }
 
-/// Converts rule changes to rule overrides.
+/// Converts changes of release-dependent rules into overrides that a run can apply.
 pub fn overrides(changes: &[Change]) -> Vec<Override> {
     changes.iter().map(Change::as_override).collect()
 }
 
-/// Returns those of `changes` whose values still apply in the newest release that can run the case.
+/// Returns those of `changes` whose values still apply in the newest release that can run the test case.
 pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
     let newest = rungs(case).last().expect("a case can run");
     let values = Rules::of(newest).values();

@@ -26,24 +26,26 @@ use crate::world::spec::NetworkSpec;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// How often the failure must recur without the fix.
+/// How often the failure must recur in reruns without the fix for the fix to be confirmed.
 const RECURRENCES: usize = 8;
-/// How many more recurrences without the fix are needed for each one with it.
+/// How many more reruns must fail without the fix for each rerun that still fails with the fix.
 const PENALTY: usize = 4;
-/// How often the failure may recur with the fix.
+/// The maximum number of reruns with the fix in which the failure may recur.
 const MOST_WITH_FIX: usize = 6;
-/// Every kind of [`Timing`] is tried in at least this many rounds.
+/// The minimum number of rounds (pairs of reruns with and without the fix) for every kind of [`Timing`] change.
 const LEAST_ROUNDS: u64 = 3;
 /// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least this many rounds. Such a fix
 /// can shift every later event in one direction, whatever the seed.
 const LEAST_DELAYS: u64 = 8;
-/// After this many rounds, the test stops early if the failure recurs too rarely to reach the required count.
+/// After this many rounds of reruns, the test of a fix stops early if the failure recurs too rarely to reach the
+/// required count.
 const PATIENT_ROUNDS: u64 = 8;
-/// The maximum number of rounds for each kind of [`Timing`].
+/// The maximum number of rounds (pairs of reruns with and without the fix) for each kind of [`Timing`] change.
 const MOST_ROUNDS: u64 = 48;
-/// The jitter that [`Timing::Delays`] adds to every link, by round: as much as random plans have.
+/// The jitter that [`Timing::Delays`] adds to every network link, by round of reruns. Generated scenarios have the same
+/// amounts.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
-/// [`Timing::Delays`] starts this long before the rule's first decision.
+/// [`Timing::Delays`] starts this long before the point at which the fix first changes the run.
 const LEAD: Micros = Micros::from_millis(1_000);
 
 /// The latency that is added between one broker and the controllers: as long as a fetch of the metadata log may wait.
@@ -54,10 +56,11 @@ const LATE_BROKERS: usize = 5;
 /// A way to change the timing of a run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Timing {
-    /// Different latencies from the rule's first decision on. This repeats a rare race that the run has already led up
-    /// to.
+    /// Different network latencies from the point at which the fix first changes the run. This repeats a rare race
+    /// whose preconditions the run has already reached.
     Latencies,
-    /// Much more jitter, from shortly before the first decision on. This undoes a fix that only makes a window shorter.
+    /// Much more network jitter, from shortly before the fix first changes the run. This makes the failure recur if the
+    /// fix only shortens the window of a race.
     Delays,
     /// Another seed for the whole run.
     Seed,
@@ -77,23 +80,25 @@ pub(super) struct Variation {
 pub(crate) struct Support {
     /// The time up to which the runs with and without the fix are identical.
     pub same_until: Time,
-    /// How many pairs of runs were compared.
+    /// How many pairs of runs, one with the fix and one without, were compared.
     pub pairs: usize,
     /// How often the failure recurred without the fix.
     pub without_fix: usize,
-    /// How often it recurred with the fix.
+    /// How often the failure recurred with the fix.
     pub with_fix: usize,
-    /// What the failing run shows of each known flaw that is not the value of a rule.
+    /// Sentences that describe the evidence in the failing run for each known flaw. Flaws that are modelled as a value
+    /// of a release rule need none.
     pub evidence: Vec<String>,
 }
 
 /// The time of each event of a run, with the number of events up to it.
 pub(super) type Schedule = Vec<(Time, u64)>;
 
-/// Forks of the runs without and with a fix, taken at a point where the runs have not diverged yet.
+/// Saved simulation states of the runs without and with a fix, taken at a point where the runs have not diverged yet.
 type Forks = Option<[Fork; 2]>;
 
-/// The cases without and with a fix, and the forks from which their timing is changed.
+/// The test cases without and with a fix, and the saved simulation states from which they are rerun with different
+/// timing.
 struct Pair<'a> {
     cases: [&'a Case; 2],
     at_decision: Forks,
@@ -105,7 +110,7 @@ const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
 impl Search<'_> {
-    /// Returns the events of the fixed case, up to the first one whose time differs from the failing run.
+    /// Returns the events of the fixed test case, up to the first one whose time differs from the failing run.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
         fixed.watched(self.budget, &mut |world: &World| {
@@ -118,7 +123,7 @@ impl Search<'_> {
         common
     }
 
-    /// Tests a fix that makes the failing run pass. `all_fixes` returns the case with every known fix applied.
+    /// Tests a fix that makes the failing run pass. `all_fixes` returns the test case with every known fix applied.
     pub(super) fn test(&self, cure: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
         let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
         let fixed = cure.given_to(self.base)?;
@@ -207,8 +212,8 @@ impl Search<'_> {
         brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
     }
 
-    /// Forks both runs at the end of their common schedule, or else before the step that is running at that point.
-    /// Returns `None` if the runs diverge during cluster startup.
+    /// Saves the simulation state of both runs, with and without the fix, after their last common event, or else before
+    /// the step that is running at that point. Returns `None` if the runs diverge during cluster startup.
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
@@ -254,7 +259,7 @@ impl Pair<'_> {
 }
 
 impl Variation {
-    /// Returns the seed for this variation. It is never 0, the seed without jitter.
+    /// Returns the seed for this change of timing. The result is never 0, the seed without jitter.
     fn seed(self, case: &Case) -> u64 {
         case.seed.wrapping_add(1 + self.round).max(1)
     }
@@ -264,7 +269,7 @@ impl Variation {
     }
 }
 
-/// Returns a copy of the case whose timing differs from the start of the run.
+/// Returns a copy of the test case whose timing differs from the start of the run.
 fn varied(case: &Case, variation: Variation) -> Case {
     let (seed, more) = match variation.timing {
         // Random latencies depend on the send time, so a few microseconds change all of them and no other random value.

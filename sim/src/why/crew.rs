@@ -1,4 +1,4 @@
-//! Executors for candidate runs: sequential or parallel, with identical results.
+//! Executors for the reruns that explain or shrink a failure: sequential or parallel, with identical results.
 
 /// An executor that runs jobs sequentially or in parallel. The results do not depend on which.
 pub trait Executor: Sync {

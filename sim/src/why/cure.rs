@@ -1,4 +1,5 @@
-//! Fixes for a failing case: rule values of later releases, prevention of known flaws, or a later release as a whole.
+//! Fixes for a failing test case: rule values of later releases, prevention of known flaws, or a later release as a
+//! whole.
 
 use super::case::Case;
 use super::change::{Change, overrides};
@@ -11,9 +12,10 @@ use std::sync::Arc;
 /// The cause of a failure.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Cause {
-    /// A rule whose value a later release changes.
+    /// The cause is a behaviour (a release-dependent rule) that a later Kafka release changes.
     Rule(Change),
-    /// A change in the given release that is not a rule, such as a new default setting.
+    /// The failure is fixed by a change in the given release that is not modelled as a release-dependent rule, such as
+    /// a new default setting.
     Release(Release),
     /// The name of a known flaw: a design flaw or bug that no release fixes.
     Known(&'static str),
@@ -29,7 +31,7 @@ impl Cause {
         }
     }
 
-    /// The name of the rule or of the known flaw.
+    /// Returns the name of the release-dependent rule or known flaw that causes the failure.
     pub fn name(&self) -> &'static str {
         match self {
             Cause::Rule(change) => change.rule,
@@ -42,7 +44,7 @@ impl Cause {
     pub fn about(&self) -> &'static str {
         match self {
             Cause::Rule(change) => change.value_before().about,
-            Cause::Release(_) => "A change in this release that is not one of the rules.",
+            Cause::Release(_) => "A change in this Kafka release that is not modelled as a release rule.",
             Cause::Known(name) => known(name).about,
         }
     }
@@ -58,15 +60,15 @@ impl fmt::Display for Cause {
     }
 }
 
-/// The changes that prevent the failure of a case.
+/// The changes that prevent the failure of a test case.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct FixingChanges {
-    /// The rules that take their values from a later release.
+    /// The release-dependent rules that the fix sets to their values in a later release.
     pub rules: Vec<Change>,
-    /// The known flaws that are prevented.
+    /// The known Kafka flaws that the fix prevents.
     pub known: Vec<&'static Known>,
-    /// A later release to run the case in. `rules` then lists the rules that make the difference there. If it is empty,
-    /// the fix is another change in that release, such as the default of a setting.
+    /// A later Kafka release in which the test case passes. `rules` then lists the release rules that make it pass
+    /// there. If `rules` is empty, the fix is another change in that release, such as the default of a setting.
     pub release: Option<Release>,
 }
 
@@ -81,8 +83,8 @@ impl FixingChanges {
         FixingChanges { rules: rules.to_vec(), ..FixingChanges::default() }
     }
 
-    /// Returns the case with this fix applied, or `None` if the case contains nothing that one of the known flaws
-    /// needs.
+    /// Returns the test case with this fix applied, or `None` if one of the fix's known flaws cannot occur in the test
+    /// case.
     pub fn given_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
@@ -95,7 +97,7 @@ impl FixingChanges {
         Some(case)
     }
 
-    /// Returns the causes that this fix removes, sorted.
+    /// Returns the failure causes (release rules and known flaws) that this fix removes, sorted.
     pub fn causes(&self) -> Vec<Cause> {
         let mut causes: Vec<Cause> = self.rules.iter().cloned().map(Cause::Rule).collect();
         if let (Some(release), true) = (self.release, self.rules.is_empty()) {
@@ -119,7 +121,7 @@ impl fmt::Display for FixingChanges {
         );
         f.write_str(&parts.join(" together with "))?;
         match (release, rules.is_empty()) {
-            (Some(_), false) => f.write_str(", with the messages of that release"),
+            (Some(_), false) => f.write_str(", with the message versions of that release"),
             _ => Ok(()),
         }
     }
@@ -130,7 +132,7 @@ impl fmt::Display for FixingChanges {
 pub enum Reason {
     /// This fix prevents the failure.
     MendedBy(FixingChanges),
-    /// No cause was found. The text says what removed the last copy of the record, if the failure is about one.
+    /// No cause was found. If the failure is about a lost record, the text says what removed the record's last copy.
     Unattributed(Option<Arc<str>>),
 }
 
@@ -143,7 +145,7 @@ impl Reason {
         }
     }
 
-    /// Returns the rule change if the fix consists of exactly one rule.
+    /// Returns the changed release-dependent rule if the fix consists of exactly one such change.
     pub fn one_rule(&self) -> Option<&Change> {
         match self.cure() {
             Some(FixingChanges { rules, known, release: None }) if known.is_empty() => match &rules[..] {
@@ -154,7 +156,7 @@ impl Reason {
         }
     }
 
-    /// Returns the rule changes of the fix. Empty if no fix was found.
+    /// Returns the release-dependent rules that the fix changes. Empty if no fix was found.
     pub fn changes(&self) -> &[Change] {
         self.cure().map_or(&[], |cure| &cure.rules)
     }

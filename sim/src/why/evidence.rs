@@ -1,8 +1,8 @@
 //! What a run must contain before its failure is attributed to a known flaw.
 //!
-//! Some known flaws are tested by changing the plan: without the loss of a page cache, with longer time-outs. Such a
-//! change prevents other failures too. So the mechanism of the flaw must also be observed in the failing run, before
-//! the violation.
+//! Some known flaws are tested by changing the scenario, for example by removing the loss of a page cache or by
+//! lengthening timeouts. Such a change prevents other failures too. So the mechanism of the flaw must also be observed
+//! in the failing run, before the violation.
 
 use super::case::Case;
 use crate::checkers::Violation;
@@ -23,7 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The observation that shows that a known flaw was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evidence {
-    /// The flaw is one value of a rule. The evidence is its decision, which [`super::confirm`] finds.
+    /// The flaw is modelled as one value of a release-dependent rule. The evidence is the point at which that value
+    /// changes the run, which [`super::confirm`] finds.
     Decision,
     /// A replica lost a committed record in a power failure.
     CommittedRecordLost,
@@ -59,7 +60,8 @@ impl Evidence {
             Evidence::MetadataLost => metadata_lost(&run, |_| true),
             Evidence::MetadataDirectoryLost => {
                 let is_strict = case.plan.cluster.disks.journal == JournalWord::Strict;
-                // The epoch is stored in that directory too. The only voter elects itself as soon as it starts.
+                // The quorum epoch is stored in the metadata directory too. A controller that is the only voter elects
+                // itself as soon as it starts.
                 metadata_lost(&run, |raft| {
                     is_strict && raft.election().epoch.0 <= i32::from(raft.voters().len() == 1)
                 })
@@ -103,7 +105,8 @@ impl Run<'_> {
         found
     }
 
-    /// Returns the simulation state just after the violation, with the names of all notes so far.
+    /// Returns the simulation state just after the violation, including the names of all events that nodes have
+    /// reported so far.
     fn end(&self) -> Option<World> {
         let mut onlooker = |world: &World| world.now() <= self.until;
         let going = Going { budget: self.budget, count_notes: true, ..Going::default() };

@@ -13,10 +13,10 @@ use kafka::time::Micros;
 use std::fmt;
 use std::sync::Arc;
 
-/// The limits for one trial. A cluster that is still busy at these limits is considered never to become idle.
+/// The limits for one trial. A run whose cluster is still busy when it reaches these limits counts as never ending.
 pub const BUDGET: Budget = Budget { events: 400_000, time: Micros(900_000_000), bytes: Budget::MEMORY };
 
-/// The failure name of a trial that exhausts its budget.
+/// The failure name of a trial that reaches its limit on events, time or memory.
 pub const NEVER_ENDS: &str = "never-ends";
 /// The failure name of a trial that loses records which it must keep, without violating any property.
 pub const UNDECLARED_LOSS: &str = "undeclared-loss";
@@ -26,12 +26,12 @@ pub const UNDECLARED_LOSS: &str = "undeclared-loss";
 pub enum Failure {
     /// A property is violated.
     Violates(&'static str),
-    /// Records are lost in a way that the operator had declared acceptable.
+    /// Records are lost in a way that the settings or faults allow, such as `acks=1` or an unclean leader election.
     Loses(DeclaredLoss),
 }
 
 impl Failure {
-    /// Returns the failure for the name of a property or of a declared loss.
+    /// Returns the failure for the name of a property or of an allowed kind of record loss (`DeclaredLoss`).
     ///
     /// # Errors
     /// If `name` is neither. This includes the failure names of trials that violate no property, such as `never-ends`.
@@ -56,7 +56,7 @@ impl Failure {
             .help("`trial replay` prints the story of the run"))
     }
 
-    /// Returns the name of the property or of the declared loss.
+    /// Returns the name of the violated property or of the allowed kind of record loss.
     pub fn name(&self) -> &'static str {
         match self {
             Failure::Violates(property) => property,
@@ -101,8 +101,8 @@ impl Failure {
         }
     }
 
-    /// Describes what removed the last copy of the batch that this failure is about, such as a rule's value or a power
-    /// failure. Returns `None` if no copy was removed.
+    /// Describes what removed the last copy of the batch that this failure is about, such as a release-dependent
+    /// behaviour or a power failure. Returns `None` if no copy was removed.
     pub fn last_copy(&self, result: &RunResult) -> Option<Arc<str>> {
         let history = &result.world.checks.history;
         let (partition, batch) = self.about(result)?;
@@ -155,8 +155,8 @@ fn strength(failure: &Failure) -> (u8, usize) {
     (class, info.number)
 }
 
-/// Sorts the failure names of a trial, the most severe first. Of the names that are not properties, an undeclared loss
-/// comes first and the others last.
+/// Sorts the failure names of a trial, the most severe first. Of the names that are not properties, `undeclared-loss`
+/// (a record loss that nothing allows) comes first and the others last.
 pub fn strongest_first(names: &[&'static str]) -> Vec<&'static str> {
     let mut names = names.to_vec();
     names.sort_by_key(|name| match PROPERTIES.iter().any(|property| property.name == *name) {

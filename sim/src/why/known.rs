@@ -35,7 +35,7 @@ pub struct Known {
     pub(super) subject: Subject,
     /// The evidence that a failing run must contain to be attributed to this flaw.
     pub(super) evidence: Evidence,
-    /// Returns a copy of a case in which the flaw is prevented, or `None` if the flaw does not apply to the case.
+    /// Returns a copy of a test case in which the flaw is prevented, or `None` if the flaw does not apply to the case.
     without: fn(&Case) -> Option<Case>,
 }
 
@@ -51,7 +51,8 @@ pub enum End {
 }
 
 impl End {
-    /// Returns the subject for a sentence that continues with "fixes it", such as "no release".
+    /// Returns the subject for a sentence that continues with "fixes it", such as "no release" or "no release with
+    /// ZooKeeper".
     pub fn nobody(self) -> &'static str {
         match self {
             End::Never => "no release",
@@ -362,7 +363,8 @@ impl Known {
         KNOWN.iter().find(|known| known.name == name)
     }
 
-    /// Returns a copy of the case in which the flaw is prevented, or `None` if the flaw does not apply to the case.
+    /// Returns a copy of the test case in which the flaw is prevented, or `None` if the flaw does not apply to the
+    /// case.
     pub fn without(&self, case: &Case) -> Option<Case> {
         let is_elsewhere = self.end == End::KRaft && has_quorum(case);
         if is_elsewhere { None } else { (self.without)(case) }
@@ -372,25 +374,26 @@ impl Known {
 /// Makes every broker whose machine loses power write back its page cache just before. The times of all earlier events
 /// stay the same, and no process behaves differently.
 ///
-/// *What this hides*: a bug that appears only if a log lost its unflushed tail, such as a recovery that accepts a
+/// This change also hides any bug that appears only if a log lost its unflushed tail, such as a recovery that accepts a
 /// partial record. A bug that truncates a log which has lost nothing remains visible.
 fn written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { None } else { written_back_by(case, false) }
 }
 
-/// Like [`written_back`], for clusters that track eligible leader replicas.
+/// Like [`written_back`], flushes the page cache before each power loss, but only in clusters that track eligible
+/// leader replicas.
 fn last_leader_written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { written_back_by(case, false) } else { None }
 }
 
-/// Returns whether the case's cluster is formatted with eligible leader replicas: KRaft releases with the rule value
-/// `last-known-leader: if-alive` are.
+/// Returns whether the test case's cluster is formatted with eligible leader replicas. That is true of KRaft releases
+/// with the rule value `last-known-leader: if-alive`.
 fn keeps_eligible(case: &Case) -> bool {
     has_quorum(case) && rules_of(case).values().contains(&("last-known-leader", "if-alive"))
 }
 
-/// Like [`written_back`], for the controllers of a KRaft quorum. *What this hides*: a controller that acknowledges
-/// records that it has not flushed.
+/// Like [`written_back`], flushes the page cache before each power loss, but for the controllers of a KRaft quorum.
+/// This change also hides a bug in which a controller acknowledges records that it has not flushed.
 fn metadata_written_back(case: &Case) -> Option<Case> {
     written_back_by(case, true)
 }
@@ -418,8 +421,9 @@ fn is_controller(role: &Role) -> bool {
     }
 }
 
-/// Overrides a rule with a value that no release, or only an older one, has. Returns `None` if the rule already has
-/// that value. *What this hides*: only failures that depend on timing that the override changes.
+/// Overrides a release-dependent rule with a value that no release, or only an older one, has. Returns `None` if the
+/// rule already has that value. The only unrelated failures that the override can hide are those that depend on the
+/// timing it changes.
 fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
@@ -432,15 +436,15 @@ fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     if has_quorum(case) { with_rule(case, rule, value) } else { None }
 }
 
-/// Removes the steps that wipe a controller's disk. *What this hides*: failures that depend on a controller fetching
-/// the whole log again.
+/// Removes the steps that wipe a controller's disk. This also hides failures that depend on a controller fetching the
+/// whole log again.
 fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. *What this hides*: other
+/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. This also hides other
 /// failures that depend on those steps.
 fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
     let steps = replace_steps(&case.plan.steps, &mut |step| {
@@ -449,7 +453,7 @@ fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// If a step sets `max.message.bytes`, limits producers without retries to one request in flight. *What this hides*:
+/// If a step sets `max.message.bytes`, limits producers without retries to one request in flight. This also hides
 /// failures that depend on the times at which those producers send.
 fn with_one_in_flight(case: &Case) -> Option<Case> {
     let limits =
@@ -495,7 +499,7 @@ fn with_clean_elections(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
-/// Returns the case if any of its clients has a `transactional.id`.
+/// Returns the test case if any of its clients has a `transactional.id`.
 fn with_transactions(case: &Case) -> Option<&Case> {
     let mut clients = case.plan.cluster.clients.0.iter();
     clients.any(|(_, client)| client.settings.get("transactional.id").is_some()).then_some(case)
@@ -524,8 +528,8 @@ fn can_time_out(settings: &Table<Setting>) -> bool {
     settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != LONG_TIMEOUTS.0)
 }
 
-/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks.
-/// *What this hides*: failures that depend on a producer timing out.
+/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks. This
+/// also hides other failures that depend on a producer timing out.
 fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     let has_delivery =
@@ -544,8 +548,8 @@ fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     (count > 0).then(|| Case { plan, ..case.clone() })
 }
 
-/// Gives brokers a very long request timeout, so that coordinators do not resend markers. *What this hides*: failures
-/// that depend on a broker or controller timing out.
+/// Gives brokers a very long request timeout, so that coordinators do not resend transaction markers. This also hides
+/// other failures that depend on a broker or controller timing out.
 fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     let mut plan = with_transactions(case)?.plan.clone();
     if !can_time_out(&plan.cluster.settings) {
@@ -555,7 +559,8 @@ fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     Some(Case { plan, ..case.clone() })
 }
 
-/// Reverts a rule from the value `now` to its earlier value `before`. Returns `None` if the rule's value is not `now`.
+/// Reverts a release-dependent rule from the value `now` to its earlier value `before`. Returns `None` if the rule's
+/// value is not `now`.
 fn with_rule_reverted(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
     let is_so = rules_of(case).values().into_iter().any(|(name, value)| name == rule && value == now);
     if is_so { with_rule(case, rule, before) } else { None }

@@ -1,7 +1,8 @@
-//! Explains why a plan fails, and which changes would prevent the failure.
+//! Explains why a scenario fails, and which changes would prevent the failure.
 //!
-//! 1. [`failure`]: how a run fails, by a violated property or a declared loss.
-//! 2. [`case`]: a plan, a release and a seed, run leniently, optionally with a rule overridden or a step removed.
+//! 1. [`failure`]: how a run fails, by a violated property or by a record loss that the settings allow.
+//! 2. [`case`]: a scenario, a release and a seed, rerun optionally with a rule overridden or a step removed. Steps that
+//!    cannot be carried out are skipped.
 //! 3. [`search`]: finds the cause by finding a fix ([`cure`]): rules that later releases [`change`], or the prevention
 //!    of [`known`] flaws. A candidate must be relevant to the property (`scope`), have its evidence in the run
 //!    (`evidence`), and prevent the failure under other timings too (`confirm`). [`causes`] does this for every failure

@@ -1,7 +1,8 @@
 //! Checks whether a trial fails only because of known flaws ([`super::known`]). A user's test need not fail for those.
 //!
-//! A search for causes ([`super::causes`]) takes many runs. One run comes first: if the trial holds with the rules of
-//! the newest release, the test fails and no cause is looked for.
+//! A search for causes ([`super::causes`]) takes many runs, so a single run comes first. If the trial passes with the
+//! rules of the newest release, its failure is not due to known flaws alone: the user's test fails, and no cause is
+//! searched for.
 
 use super::case::Case;
 use super::causes::{Attribution, causes};
@@ -34,7 +35,7 @@ pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -
     unless_fixed(case, fails_by, judge)
 }
 
-/// Returns whether a case runs to its end without any of the failures in `fails_by`.
+/// Returns whether a test case runs to its end without any of the failures in `fails_by`.
 fn holds(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> bool {
     let mut known = 0;
     let mut onlooker = |world: &World| {

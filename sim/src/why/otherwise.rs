@@ -1,4 +1,4 @@
-//! Counterfactuals: reruns a case with one change, and checks whether it still fails.
+//! Counterfactuals: reruns a test case with one change, and checks whether it still fails.
 //!
 //! Every rule value of a later release is tried, one at a time, in release order. Then every step of the plan is
 //! removed, one at a time. Steps that let time pass are not removed, because that would only make the following steps
@@ -13,27 +13,27 @@ use crate::scenario::run::Budget;
 use crate::scenario::step::{Kind, Step};
 use std::collections::BTreeSet;
 
-/// The result of rerunning a case with one rule changed.
+/// The result of rerunning a failing test case with one release-dependent rule set to a later release's value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ruled {
-    /// The rule that was changed.
+    /// The release-dependent rule that was changed for the rerun.
     pub change: Change,
-    /// Whether the case still fails, or `None` if it cannot be run with the changed rule.
+    /// Whether the test case still fails, or `None` if it cannot be run with the changed rule.
     pub breaks: Option<bool>,
 }
 
-/// The result of rerunning a case with one step removed.
+/// The result of rerunning a test case with one step removed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Spared {
-    /// The index of the removed step in the plan.
+    /// The index of the removed step in the scenario.
     pub index: usize,
     /// The removed step.
     pub step: Step,
-    /// Whether the case still fails, or `None` if it cannot be run without the step.
+    /// Whether the test case still fails, or `None` if it cannot be run without the step.
     pub breaks: Option<bool>,
 }
 
-/// Reruns the case once with each rule value of a later release.
+/// Reruns the test case once with each rule value of a later release.
 pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
     let changes = later(case);
     let breaks =
@@ -41,7 +41,7 @@ pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: 
     changes.into_iter().zip(breaks).map(|(change, breaks)| Ruled { change, breaks }).collect()
 }
 
-/// Reruns the case once without each step, except for steps that let time pass.
+/// Reruns the test case once without each step, except for steps that let time pass.
 pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
@@ -50,7 +50,8 @@ pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: 
         let mut case = case.clone();
         case.plan.steps.remove(*index);
         if case.ready().is_err() {
-            // Other steps refer to a record, topic or message filter that the removed step named. Remove them too.
+            // Other steps may refer to a record, topic or message filter that the removed step named. Remove those
+            // steps too.
             let named = named(step);
             case.plan.steps = without(&case.plan.steps, &|name| named.contains(&name));
         }
@@ -76,7 +77,7 @@ fn named(step: &Step) -> Vec<&str> {
     names
 }
 
-/// Returns the indexes of the steps without which the case does not fail, or cannot be run.
+/// Returns the indexes of the steps without which the test case does not fail, or cannot be run.
 pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
     spared.iter().filter(|spared| spared.breaks != Some(true)).map(|spared| spared.index).collect()
 }

@@ -1,4 +1,5 @@
-//! Selects the story lines that show the state behind a violation: leaders, votes, and the outcomes of transactions.
+//! Selects the lines of a run's printed story that show the state behind a violation: leaders, votes, and the outcomes
+//! of transactions.
 //!
 //! A violation is often detected long after the decisions that led to it, so its causal chain of messages does not
 //! reach those decisions. Their lines are selected by the subject of the violated property instead.
@@ -13,7 +14,7 @@ use kafka::ids::TopicPartition;
 use kafka::note::value::Value;
 use kafka::transaction::records::TransactionState;
 
-/// The facts that show the leader, the ISR and the high watermark of a partition.
+/// The kinds of recorded events that show the leader, the ISR and the high watermark of a partition.
 const OF_PARTITION: &[&str] = &[
     "BecameLeader",
     "LeaderAndIsrWritten",
@@ -25,18 +26,18 @@ const OF_PARTITION: &[&str] = &[
     "PartitionFailed",
     "Stopped",
 ];
-/// The facts that show the elections of the metadata quorum and what its voters have lost.
+/// The kinds of recorded events that show the elections of the metadata quorum and what its voters have lost.
 const OF_QUORUM: &[&str] =
     &["BecameMember", "VotersChanged", "SnapshotUnreadable", "TruncationRefused", "Exited"];
-/// The facts that show the members and the coordinator of a group.
+/// The kinds of recorded events that show the members and the coordinator of a group.
 const OF_GROUP: &[&str] =
     &["MemberRemoved", "RebalanceBegan", "GenerationBegan", "DealsOut", "PollTimedOut", "Waits"];
 
-/// How many lines of one subject are shown.
+/// How many recorded events an explanation selects about one subject, such as a partition or a group.
 const MOST: usize = 5;
 
-/// Returns the indexes of the story entries that show the state behind a violation. If the violation is about a
-/// transactional record, `record` is the index of the entry that appends it.
+/// Returns the indexes of the run's recorded events (`entries`) that show the state behind a violation. If the
+/// violation is about a transactional record, `record` is the index of the entry that appends the record.
 pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
     let partition = violation.partition;
     let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {
@@ -76,7 +77,7 @@ pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<u
     }
 }
 
-/// Whether a fact is about another partition.
+/// Returns whether a recorded event is about a partition other than `partition`.
 pub(super) fn is_elsewhere(fact: &Kept, partition: TopicPartition) -> bool {
     match (fact.partition, fact.field("partition")) {
         (Some(own), _) => own != partition,
@@ -85,7 +86,7 @@ pub(super) fn is_elsewhere(fact: &Kept, partition: TopicPartition) -> bool {
     }
 }
 
-/// Whether a fact decides or reports the outcome of a transaction that may contain this partition.
+/// Returns whether a recorded event decides or reports the outcome of a transaction that may contain this partition.
 fn ends_a_transaction(fact: &Kept, partition: TopicPartition) -> bool {
     match fact.kind {
         "StateChanged" => {

@@ -1,4 +1,5 @@
-//! The output of `trial why`, as text and as JSON: the causal slice, the counterfactuals and the failure probabilities.
+//! The output of `trial why`, as text and as JSON: the events that led to the failure, the results of reruns with one
+//! change, and the probability of the failure over time.
 
 use super::case::Case;
 use super::chances::{Chance, jump};
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 
 /// All results of the analysis of one failure.
 pub struct Why {
-    /// The failing case.
+    /// The failing test case.
     pub case: Case,
     /// The failure that is explained.
     pub failure: Failure,
@@ -23,9 +24,9 @@ pub struct Why {
     pub reason: Reason,
     /// The events that led to the failure.
     pub slice: Slice,
-    /// The result of rerunning the case with each rule value of a later release.
+    /// The result of rerunning the test case with each rule value of a later release.
     pub rules: Vec<Ruled>,
-    /// The result of rerunning the case without each step.
+    /// The result of rerunning the test case without each step.
     pub steps: Vec<Spared>,
     /// The probability of the failure at several points of the run.
     pub chances: Vec<Chance>,
@@ -41,7 +42,7 @@ const ROWS: usize = 4;
 const NEEDLESS: usize = 6;
 /// The maximum number of steps that the report lists as needed for the failure.
 const NEEDED: usize = 14;
-/// The maximum number of rule changes, other than the fix, that the report names in one list.
+/// The maximum number of changed release rules, other than the confirmed fix, that the report names in one list.
 const OTHER_FIXES: usize = 6;
 
 /// Formats the report as text.
@@ -73,7 +74,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Formats one event of the causal slice.
+/// Formats one of the events that led to the failure as a line of the report.
 fn line(told: &Told, width: usize) -> String {
     let rule = told.decided.map_or(String::new(), |rule| format!("   rule {}: {}", rule.rule, rule.value));
     let text = match told.who.is_empty() {

@@ -1,8 +1,9 @@
-//! The part of Kafka that a property is about, and therefore the rules whose decisions can lead to its violation.
+//! The part of Kafka that a property is about, and therefore the release-dependent rules that can cause a violation of
+//! the property.
 //!
 //! Brokers must keep their replicas consistent whatever clients do, and the metadata quorum must be safe whatever
-//! brokers do. So a rule of the consumer can move the moment at which a replica loses a record, but it cannot be the
-//! cause.
+//! brokers do. So a rule about consumers can change the time at which a replica loses a record, but cannot be the cause
+//! of the loss.
 
 use kafka::rules::Subject;
 
@@ -17,13 +18,13 @@ pub(super) enum Scope {
     Producers,
     /// The membership and the committed offsets of a consumer group.
     Groups,
-    /// Transactions, which depend on all other parts.
+    /// The failure is about transactions, which depend on all other parts of Kafka.
     Transactions,
-    /// Anything else, such as what a consumer reads: every rule may be the cause.
+    /// The failure is about anything else, such as what a consumer reads. Any release-dependent rule may be the cause.
     Everything,
 }
 
-/// The properties of each scope. A property that is not listed has the scope [`Scope::Everything`].
+/// The properties that belong to each part of Kafka. A property that is not listed has the scope [`Scope::Everything`].
 const PROPERTIES: &[(Scope, &[&str])] = &[
     (Scope::Quorum, &["one-quorum-leader", "committed-metadata", "quorum-high-watermark"]),
     (
@@ -95,17 +96,18 @@ const PROPERTIES: &[(Scope, &[&str])] = &[
 ];
 
 impl Scope {
-    /// Returns the scope of a property, or of another failure name of a trial.
+    /// Returns the part of Kafka that a failure is about, given the name of a property or another failure name of a
+    /// trial.
     pub(super) fn of(failure: &str) -> Scope {
         let listed = PROPERTIES.iter().find(|(_, names)| names.contains(&failure));
         listed.map_or(Scope::Everything, |(scope, _)| *scope)
     }
 
-    /// Whether a decision about `subject` can lead to a violation in this scope.
+    /// Returns whether a release-dependent rule about `subject` can cause a violation in this part of Kafka.
     pub(super) fn depends_on(self, subject: Subject) -> bool {
         use Subject::{Clients, Coordinators, Electing, Members, Producing, Storing, Transactions};
         match self {
-            // A planted mistake simulates a bug in Trial: no release has it, so no release fixes it.
+            // A deliberately planted bug simulates a bug in Trial: no Kafka release has it, so no release fixes it.
             _ if subject == Subject::Planted => false,
             Scope::Quorum => matches!(subject, Electing | Storing),
             Scope::Replication => {

@@ -1,5 +1,5 @@
-//! The search for the cause of a failure: a fix with which the failing run holds, and which passes the test of
-//! `confirm`.
+//! The search for the cause of a failure. It looks for a fix that makes the failing run pass, and that also prevents
+//! the failure under other timings (`confirm`).
 //!
 //! 1. Only rules and known flaws of the parts of Kafka that the violated property depends on are considered (`scope`).
 //! 2. They are tried in this order: one rule of a later release; several of them; one known flaw ([`super::known`]);
@@ -28,15 +28,16 @@ use std::cell::{OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// How many other seeds with the same failure are used to reduce a set of fixes to those that are needed.
+/// How many other seeds with the same failure are used to reduce a set of fixes to those that are needed to prevent the
+/// failure.
 pub const ALIKE: usize = 3;
-/// How many other seeds are tried to find them.
+/// How many other seeds are tried in order to find seeds with the same failure.
 pub const NEIGHBOURS: u64 = 16;
-/// If none of this many first seeds has the failure, the remaining seeds are not tried.
+/// If the failure occurs with none of the first this many other seeds, the remaining seeds are not tried.
 const FIRST_NEIGHBOURS: u64 = 5;
 
-/// The maximum number of releases, and of combinations of fixes, that get the full test after making the failing run
-/// pass.
+/// The maximum number of later releases, and of combinations of fixes, that are tested under other timings after they
+/// have made the failing run pass.
 const MOST_TESTED: usize = 3;
 
 /// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR,
@@ -49,7 +50,7 @@ const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 /// A function that returns the names of a run's failures.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
-/// The search for the cause of the most severe failure of a case.
+/// The search for the cause of the most severe failure of a test case.
 pub struct Search<'a> {
     pub(super) base: &'a Case,
     left: &'a [&'static str],
@@ -70,7 +71,7 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search for a case whose failures are `left`, the most severe first. `budget` limits each run.
+    /// Creates a search for a test case whose failures are `left`, the most severe first. `budget` limits each run.
     pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
         let is_it = |violation: &&Violation| violation.property == left[0];
         let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
@@ -117,15 +118,15 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Runs a case to its end and returns the names of all its failures, or `None` if the case is invalid.
+    /// Runs a test case to its end and returns the names of all its failures, or `None` if the case is invalid.
     pub fn fails_by(&self, case: &Case) -> Option<Vec<&'static str>> {
         let gone = case.watched(self.budget, &mut |_| true)?;
         Some((self.judge)(&gone.result))
     }
 
-    /// Runs a case until it has the most severe failure or cannot have it any more, and returns its failure names. With
-    /// `from`, the run starts at that fork with that seed. A run counts as passing once it has held for `longer` beyond
-    /// the time of the original failure.
+    /// Runs a test case until it has the most severe failure or cannot have it any more, and returns its failure names.
+    /// With `from`, the run starts from that saved state with that seed. A run counts as passing once it has gone
+    /// `longer` beyond the time of the original failure without failing.
     fn run_until_decided(
         &self,
         case: &Case,
@@ -151,12 +152,12 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Returns whether a run of the case has the failure that is being explained.
+    /// Returns whether a run of the test case has the failure that is being explained.
     pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
         self.run_until_decided(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
     }
 
-    /// Returns whether the failure is absent from a run of the case. A run that never ends does not prove that.
+    /// Returns whether the failure is absent from a run of the test case. A run that never ends does not prove that.
     fn is_gone(&self, case: &Case) -> bool {
         self.run_until_decided(case, None, AFTERMATH).is_some_and(|names| {
             let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
@@ -176,7 +177,7 @@ impl<'a> Search<'a> {
     }
 
     /// Searches the failing run for evidence of a known flaw. Returns `None` if the evidence is missing, and
-    /// `Some(None)` if the flaw is a rule value and needs no evidence sentence.
+    /// `Some(None)` if the flaw is modelled as a value of a release rule and needs no sentence of evidence.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         match known.evidence {
             Evidence::Decision => Some(None),
@@ -219,7 +220,7 @@ impl<'a> Search<'a> {
             .or_else(|| self.by_several_flaws(&changes, newest, known))
     }
 
-    /// Searches for a fix that consists of one rule, one known flaw, or several rules.
+    /// Searches for a fix that changes one release-dependent rule, prevents one known flaw, or changes several rules.
     fn by_one_or_by_rules(
         &self,
         scope: Scope,
@@ -234,18 +235,19 @@ impl<'a> Search<'a> {
         };
         let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
         if changes.is_empty() || !self.holds(newest) {
-            // A later rule may bring back a failure that an earlier one prevents.
+            // A rule change of a later release may bring back a failure that a change of an earlier release prevents.
             let each_rule =
                 || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
-        // With KRaft, many rules change the timing of the whole run, so it means little which release is the first to
-        // pass.
+        // With KRaft, many release rules change the timing of the whole run, so the first release in which the run
+        // passes says little about the cause.
         if has_quorum(self.base) {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
         }
-        // A faster or slower client can make a late request miss its transaction, whatever the seed.
+        // Whatever the seed, a faster or slower client can change whether a delayed request arrives during the
+        // transaction that it would corrupt.
         if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
@@ -265,14 +267,14 @@ impl<'a> Search<'a> {
             .or_else(|| self.by_rules(changes, newest))
     }
 
-    /// Searches for a fix that needs several rules, none of which is enough alone.
+    /// Searches for a fix that changes several release-dependent rules, none of which prevents the failure alone.
     fn by_rules(&self, changes: &[Change], newest: &FixingChanges) -> Option<FixingChanges> {
         let several = self.needed(newest.clone())?;
         Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
     }
 
-    /// Searches for a fix that combines known flaws with each other or with rules, and then for a later release that
-    /// fixes the case as a whole.
+    /// Searches for a fix that prevents several known flaws, or combines a known flaw with changes of release rules.
+    /// Then searches for a later release that fixes the test case as a whole.
     fn by_several_flaws(
         &self,
         changes: &[Change],
@@ -288,7 +290,8 @@ impl<'a> Search<'a> {
                 return Some(cure);
             }
         }
-        // A rule may need message fields that only a later release has.
+        // The later value of a release rule may need message fields that only the later release has, so try whole
+        // releases.
         let releases = rungs(self.base)
             .skip(1)
             .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
@@ -300,8 +303,9 @@ impl<'a> Search<'a> {
         Some(self.with_deciding_rules(cure, changes))
     }
 
-    /// Attributes a result that is committed twice to KIP-447, if the failure ends with the release that introduced
-    /// that KIP. No rule override prevents the failure by itself, because the fix needs new messages.
+    /// Attributes a transform result that is committed twice to KIP-447, if the failure disappears in the release that
+    /// introduced that KIP. No override of a release rule prevents the failure by itself, because the fix needs new
+    /// messages.
     fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
@@ -312,8 +316,8 @@ impl<'a> Search<'a> {
             .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
-    /// Finds by bisection the first change, in release order, that makes the case pass when applied together with all
-    /// earlier changes.
+    /// Finds by bisection the first change of a release rule, in release order, that makes the test case pass when
+    /// applied together with all earlier changes.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -326,8 +330,8 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// Returns the changes that each make the failing run pass alone, in release order. `with` adds other fixes to
-    /// each. A group of changes with which the run still fails is not searched further.
+    /// Returns the changes of release rules that each make the failing run pass alone, in release order. `with` adds
+    /// other fixes to each. A group of changes with which the run still fails is not searched further.
     fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
@@ -351,8 +355,8 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// Searches for a release that prevents the failure before the last rule of `several` was introduced. That happens
-    /// if one of the release's rules needs its messages.
+    /// Searches for a Kafka release that prevents the failure although it is older than the newest rule change in
+    /// `several`. That happens if one of the release's rules takes effect only with that release's message versions.
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
@@ -363,7 +367,8 @@ impl<'a> Search<'a> {
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
-    /// Reduces a fix to the parts that are needed. Returns `None` unless those parts are confirmed together.
+    /// Reduces a fix to the parts that are needed to prevent the failure. Returns `None` unless those parts together
+    /// also prevent the failure under other timings.
     fn needed(&self, cure: FixingChanges) -> Option<FixingChanges> {
         if !self.holds(&cure) {
             return None;
@@ -372,12 +377,13 @@ impl<'a> Search<'a> {
         if few != cure && self.is_confirmed(&few) {
             return Some(few);
         }
-        // The short test has dropped a part that other runs need, or none at all: repeat it with the full test.
+        // The quick check with a few seeds has dropped either a part of the fix that other runs need, or no part at
+        // all. Reduce the fix again with the full confirmation test.
         self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// Adds the deciding rules to a fix that is a whole release: the rules whose old value makes the case fail in that
-    /// release too.
+    /// For a fix that consists of running a later release, adds the release rules that are responsible: those whose old
+    /// value makes the test case fail in that release too.
     fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
         let values = Rules::of(cure.release.expect("the fix is a release")).values();
         let fixed = cure.given_to(self.base).expect("the fix was tested");
@@ -387,14 +393,15 @@ impl<'a> Search<'a> {
         };
         let with_rules =
             FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
-        // The rules of a release add nothing to it, so both fixes are the same case.
+        // Overriding rules with the values that the release already has changes nothing, so both fixes give the same
+        // test case.
         let support = self.support(&cure);
         self.tested.borrow_mut().push((with_rules.clone(), support));
         with_rules
     }
 }
 
-/// Removes parts of a fix for as long as the rest is enough.
+/// Removes parts of a fix for as long as the remaining parts still prevent the failure (`is_enough`).
 fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
     let mut size = cure.rules.len().div_ceil(2).max(1);
     loop {
@@ -422,7 +429,8 @@ fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -
     cure
 }
 
-/// Combines changes, given in release order, into one fix. If a rule changes several times, its last value is used.
+/// Combines changes of release-dependent rules, given in release order, into one fix. If a rule changes several times,
+/// its last value is used.
 fn together(changes: &[Change]) -> FixingChanges {
     let mut rules: Vec<Change> = Vec::new();
     for change in changes {

@@ -1,13 +1,14 @@
-//! The causal slice: the story lines of the few events without which the failure would not have happened.
+//! The causal slice of a failure: the lines of the run's printed story that report the few events without which the
+//! failure would not have happened.
 //!
 //! The slice is built backwards from the violation, and contains:
 //!
 //! 1. the event at which the violation was detected, and the event that removed the last copy of the affected record,
-//!    each with its deciding rule;
+//!    each with the release-dependent rule that decided it;
 //! 2. the guarantee that was given: the record's append and its acknowledgement;
 //! 3. the chain of causes of each of these events (every event records the message, command or timer that caused it),
-//!    limited to lines of the story zoom;
-//! 4. the steps of the plan without which the case does not fail ([`super::otherwise`]), if they are faults;
+//!    limited to lines that are printed at the `story` level of detail;
+//! 4. the steps of the scenario without which the run does not fail ([`super::otherwise`]), if they are faults;
 //! 5. the last changes of the partition, the quorum, the group or the transaction (`related`);
 //! 6. for a record in a transaction, its append and the markers before and after it.
 //!
@@ -32,34 +33,34 @@ use kafka::note::Decided;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The kinds of fact that occur in almost every causal chain, and so explain nothing.
+/// The kinds of recorded events that occur in almost every chain of causes, and so do not help to explain a failure.
 const ROUTINE: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
 
-/// The kinds of fact that report a change of a partition's leader.
+/// The kinds of recorded events that report a change of a partition's leader.
 const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
 
-/// A slice that is too long keeps only this many steps of the plan, the last ones.
+/// If the explanation of a failure is too long, it keeps only this many steps of the scenario, the last ones.
 const MOST_STEPS: usize = 10;
 
-/// The maximum number of lines in a slice.
+/// The maximum number of lines in the list of events that led to a failure.
 pub const LONGEST: usize = 24;
 
-/// One line of a causal slice.
+/// One line in the list of events that led to a failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Told {
-    /// The simulated time of the line.
+    /// The simulated time of the event that this line describes.
     pub at: Time,
-    /// The event that produced the line, or `None` for a step of the plan or a violation.
+    /// The event that produced the line, or `None` for a step of the scenario or a violation.
     pub event: Option<EventId>,
-    /// The name of the node. Empty for a step of the plan or a violation.
+    /// The name of the node. Empty for a step of the scenario or a violation.
     pub who: String,
     /// The text of the line.
     pub text: String,
-    /// The rule that decided the behaviour which the line describes, if any.
+    /// The release-dependent rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
-    /// The reason why the line is in the slice.
+    /// The reason why this line is included in the explanation of the failure.
     pub part: Part,
-    /// The index of the line among the entries of the story.
+    /// The index of this line among all recorded entries of the run.
     pub entry: usize,
 }
 
@@ -72,28 +73,29 @@ pub enum Part {
     Removal,
     /// The append or acknowledgement of the affected record, or a transaction marker next to it.
     Promise,
-    /// A step of the plan.
+    /// A step of the scenario.
     Step,
-    /// A change of leader, or another change of the state behind the violation.
+    /// A change of leader, or another change of the cluster state that the violation depends on.
     Election,
-    /// Another event in the chain of causes.
+    /// Any other event in the chain of causes that led to the failure.
     Cause,
 }
 
-/// The causal slice of a failure, and the positions of the plan's steps in the story.
+/// The events that led to a failure, and the positions of the scenario's steps among the recorded entries of the run.
 #[derive(Clone, Debug)]
 pub struct Slice {
-    /// The lines of the slice, in order.
+    /// The lines that describe the events that led to the failure, in order.
     pub told: Vec<Told>,
-    /// The number of story entries at the start of each step of the plan, and after the last step.
+    /// The number of entries that the run had recorded at the start of each scenario step, and after the last step.
     pub entries: Vec<usize>,
     /// The name of the record that the failure is about, if any.
     pub record: Option<String>,
-    /// The report of the violation.
+    /// The lines of text that describe the property violation.
     pub report: Vec<String>,
 }
 
-/// Computes the causal slice of a case. `needed` holds the indexes of the steps without which the case does not fail.
+/// Finds the events that led to the failure of a test case. `needed` holds the indexes of the steps without which the
+/// test case does not fail.
 ///
 /// # Errors
 /// If the case is invalid.
@@ -161,15 +163,15 @@ fn slice_lines(
     shorten(told.into_iter().map(|(_, told)| told).collect())
 }
 
-/// Returns the causal slice of a run that is already recorded. Unlike [`slice()`], it has only events and no steps of
-/// the plan.
+/// Returns the events that led to a failure in a run that is already recorded. Unlike [`slice()`], the result has only
+/// events and no scenario steps.
 pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<Told> {
     let (told, _) = events(result, failure, causes);
     shorten(told.into_iter().map(|(_, told)| told).collect())
 }
 
-/// Returns the events that led to a failure, each with its index among the story's entries, and the time at which the
-/// failure was detected.
+/// Returns the events that led to a failure, each with its index among the run's recorded entries, and the time at
+/// which the failure was detected.
 fn events(
     result: &RunResult,
     failure: &Failure,
@@ -245,7 +247,8 @@ fn events(
             give(index, Part::Promise);
             roots.extend(event_of(&entries[index]));
         }
-        // The removal of a record explains its loss. Otherwise the chain must begin at the state that is wrong.
+        // The removal of a record explains its loss. If no record was removed, the explanation must start from the
+        // cluster state that violates the property.
         let is_explained = !drops.is_empty() || in_transaction[1].is_some();
         for index in related(entries, violation, in_transaction[1]) {
             give(index, Part::Election);
@@ -294,8 +297,8 @@ fn event_of(entry: &Entry) -> Option<EventId> {
     }
 }
 
-/// If a violation is about a transactional record, returns the indexes of three story entries: the marker before the
-/// record, its append, and the marker after it.
+/// If a violation is about a transactional record, returns the indexes of three recorded entries of the run: the
+/// transaction marker before the record, the record's append, and the marker after the record.
 fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>; 3] {
     let Some(name) = result.audit.in_transaction_at(violation.partition, violation.offset) else {
         return [None; 3];
@@ -313,8 +316,8 @@ fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>;
     places.map(|place| Some(appends[place?].0))
 }
 
-/// Returns whether a line occurs in almost every causal chain. This includes a partition or replica going online, which
-/// follows every election.
+/// Returns whether a line of the run's printed story occurs in almost every chain of causes. This includes a partition
+/// or replica going online, which follows every election.
 fn is_routine(line: &Line) -> bool {
     let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
     let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
@@ -356,7 +359,7 @@ fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
             let text = format!("VIOLATED {property}{text}");
             Told { at: *at, event: None, who: String::new(), text, decided: None, part, entry }
         }
-        _ => unreachable!("a slice contains only facts and violations"),
+        _ => unreachable!("the explanation of a failure contains only recorded events and violations"),
     }
 }
 
@@ -381,8 +384,8 @@ pub fn is_fault(step: &Step) -> bool {
     matches!(step.kind(), Kind::Operator | Kind::Fault)
 }
 
-/// Shortens a slice to [`LONGEST`] lines. Drops steps if there are many, and otherwise the least important lines,
-/// earliest first.
+/// Shortens the list of events that led to a failure to [`LONGEST`] lines. Drops scenario steps if there are many, and
+/// otherwise the least important lines, earliest first.
 fn shorten(mut told: Vec<Told>) -> Vec<Told> {
     told.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
     while told.len() > LONGEST {

@@ -1,5 +1,5 @@
-//! Extras about producers and consumers: their less common settings, fetching from followers, closing and sending
-//! again.
+//! Optional additions to generated scenarios that exercise producers and consumers: less common settings, fetching from
+//! followers, and closing a producer and resending its records.
 
 use super::{Plan, replace, require};
 use crate::explore::draw::{Draw, Draws};
@@ -9,8 +9,8 @@ use crate::scenario::step::{Step, Workload};
 use crate::scenario::words::{Destination, Many, Role, Span};
 use kafka::config::{ConfigKind, default_of, has_an_effect};
 
-/// Client settings that the profiles leave at their defaults, with the values to draw from. No value makes a client
-/// wait longer than the time that a plan gives the cluster to settle.
+/// Client settings that the fault profiles leave at their defaults, with the values to choose from. No value makes a
+/// client wait longer than the time that the cluster gets to recover at the end of a run.
 const SETTINGS: [(&str, &[&str]); 18] = [
     ("retry.backoff.ms", &["20", "500"]),
     ("retry.backoff.max.ms", &["100", "2000"]),
@@ -41,7 +41,7 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
             _ => ConfigKind::Consumer,
         };
         for (place, (name, values)) in SETTINGS.into_iter().enumerate() {
-            // Each client starts at a different place of the draw, so that clients get different settings.
+            // Each client starts at a different index of the random values, so that clients get different settings.
             let choice = draw.up_to((place + index) % SETTINGS.len(), 3 * values.len() as u64 - 1) as usize;
             let is_free = has_an_effect(kind, name)
                 && default_of(kind, plan.era, name).is_some()

@@ -1,5 +1,5 @@
-//! Extras about brokers and controllers: dynamic settings, features, voters, controlled shutdown of controllers, and
-//! clocks.
+//! Optional additions to generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
+//! voter changes, controlled shutdown of controllers, and clock skew.
 
 use super::{Plan, broker_role, replace, require};
 use crate::explore::controllers;

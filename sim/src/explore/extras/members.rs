@@ -1,5 +1,5 @@
-//! Extras for plans with a consumer group: worker threads, static members, patterns, `pause`, `seek`, `close`, and
-//! custom assignors.
+//! Optional additions to generated scenarios that have a consumer group: worker threads, static members, pattern
+//! subscriptions, `pause`, `seek`, `close`, and custom assignors.
 
 use super::{Plan, has_leader, replace, require, when};
 use crate::explore::draw::{Draw, Draws};
@@ -15,7 +15,8 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
 impl Plan<'_> {
-    /// One of the members and its topics, if the plan has a group. Uses place 3 of the draw.
+    /// Chooses a consumer group member and returns it with its topics, if the scenario has a group. Uses random value 3
+    /// of `draw`.
     fn member(&self, draw: Draw) -> Option<(String, Many<String>)> {
         (!self.shape.members.is_empty()).then(|| draw.of(3, &self.shape.members))
     }
@@ -57,8 +58,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     }
     let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
     plan.at(at + millis(draw.of(6, &[1, 500, 3_000])), Step::Subscribe(subscribe));
-    // A fenced process cannot recover. Both processes are killed, and the old one is restarted when the cluster
-    // settles.
+    // A fenced process cannot recover. Both processes are killed, and the old one is restarted when the faults are
+    // healed at the end of the run.
     let end = plan.last_moment() + millis(6_000);
     for name in [NEW.to_owned(), old] {
         plan.at(end, Step::Kill(Role::Node(name)));

@@ -1,8 +1,9 @@
-//! Extras: the verbs and client options that the faults and the workload of a profile do not use.
+//! Extras: optional additions to a generated scenario (a plan). They use the step types and client options that the
+//! faults and the workload of a profile do not use.
 //!
-//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have random draws of
-//! their own, so the rest of the plan is the same without them. An extra damages no machine, and undoes its faults
-//! before the cluster must settle.
+//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have their own random
+//! values, so the rest of the plan is the same without them. An extra damages no machine, and undoes its faults before
+//! the cluster must recover.
 //!
 //! Plans on a cluster or with settings that the caller gives have no extras.
 
@@ -27,11 +28,11 @@ use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// Adds an extra to a plan. Returns `None`, and changes nothing, if the release, the profile or the cluster does not
-/// allow it.
+/// A function that adds one optional feature, such as a topic deletion, to a generated scenario. Returns `None`, and
+/// changes nothing, if the release, the profile or the cluster does not allow the feature.
 type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
 
-/// Every extra. Its position selects its random draws.
+/// All optional additions to a generated scenario. The position of an addition in this list selects its random values.
 const EXTRAS: [Extra; 22] = [
     topics::delete_and_recreate,
     topics::add_partitions,
@@ -57,10 +58,10 @@ const EXTRAS: [Extra; 22] = [
     clients::start_near_last_sequence,
 ];
 
-/// How long a `when` step added by an extra waits for its condition.
+/// How long a `when` step of an optional addition ([`Extra`]) waits for its condition.
 const WAIT: Micros = Micros::from_millis(3_000);
 
-/// A plan whose faults and workload have been generated, and to which extras can be added.
+/// A generated scenario that has its faults and workload, and can still get optional additions ([`Extra`]).
 pub(super) struct Plan<'a> {
     pub era: &'a Era,
     pub profile: Profile,
@@ -72,14 +73,14 @@ pub(super) struct Plan<'a> {
     pub moments: Vec<Micros>,
     /// The steps generated so far, with their times.
     pub planned: Vec<Planned>,
-    /// The earliest time at which the plan starts to heal its faults.
+    /// The earliest time at which the random fault plan starts to heal its faults.
     pub ends_at: Micros,
-    /// Steps that the extras need to run when the faults are healed.
+    /// Steps that the optional additions ([`Extra`]) need to run when the faults are healed.
     pub settle: Vec<Step>,
 }
 
 impl Plan<'_> {
-    /// Adds extras to one plan in three.
+    /// Adds optional features ([`Extra`]) to one generated scenario in three.
     pub(super) fn add_extras(&mut self, draws: &Draws) {
         let draw = draws.of_extra(0, 0);
         if !draw.one_in(0, 3) {
@@ -94,7 +95,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Chooses the start time of an extra, usually close to the other faults. Uses places 0 to 2 of the draw.
+    /// Chooses the start time of an optional addition ([`Extra`]), usually close to the other faults. Uses random
+    /// values 0 to 2 of `draw`.
     fn moment(&self, draw: Draw) -> Micros {
         match draw.in_ten(0, 7) {
             true => {
@@ -109,7 +111,7 @@ impl Plan<'_> {
         self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
     }
 
-    /// Returns whether any step of the plan, including those nested in `when` steps, matches `is`.
+    /// Returns whether any step of the random fault plan, including those nested in `when` steps, matches `is`.
     fn has_step(&self, is: fn(&Step) -> bool) -> bool {
         self.planned.iter().any(|(_, step)| any_step(std::slice::from_ref(step), is))
     }
@@ -119,8 +121,8 @@ impl Plan<'_> {
         self.planned.push((at, step));
     }
 
-    /// Runs operator commands one after the other once a partition has a leader. The plan does not wait for their
-    /// results.
+    /// Runs operator commands one after the other once a partition has a leader. The random fault plan does not wait
+    /// for their results.
     fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
         self.at(at, when(has_leader(of), Micros::ZERO, steps));
     }
@@ -151,7 +153,7 @@ impl Plan<'_> {
     }
 }
 
-/// `Some` if the condition for an extra is met.
+/// Returns `Some` if `condition` is true, so that an [`Extra`] function can check a precondition with `?`.
 fn require(condition: bool) -> Option<()> {
     condition.then_some(())
 }

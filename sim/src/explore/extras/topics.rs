@@ -1,4 +1,4 @@
-//! Extras in which an operator changes topics and partitions while clients use them.
+//! Optional additions to generated scenarios in which an operator changes topics and partitions while clients use them.
 
 use super::{Plan, broker_role, has_leader, replace, require, when};
 use crate::explore::draw::{Draw, Draws};
@@ -10,7 +10,8 @@ use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// A topic of the workload is deleted. In most plans it is created again, at once or later, and gets new records.
+/// A topic of the workload is deleted. In most random fault plans it is created again, at once or later, and gets new
+/// records.
 pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     // A `transform` whose output topic is gone can make no progress.
     require(!plan.has_step(|step| matches!(step, Step::Transform(_))))?;

@@ -1,5 +1,5 @@
-//! Extras for plans with transactions: slow work inside a transaction, the tool `kafka-transactions.sh`, and exhausted
-//! epochs.
+//! Optional additions to generated scenarios that have transactions: slow work inside a transaction, the tool
+//! `kafka-transactions.sh`, and exhausted producer epochs.
 
 use super::{Plan, require};
 use crate::explore::draw::{Draw, Draws};
@@ -13,8 +13,8 @@ use crate::scenario::words::{Many, Partition, Role, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 
-/// The instances of a `transform` need time for each record. The longest times exceed their `transaction.timeout.ms`
-/// and their `max.poll.interval.ms`.
+/// Makes the instances of a consume-transform-produce application (`transform`) take time for each record. The longest
+/// times exceed their `transaction.timeout.ms` and their `max.poll.interval.ms`.
 pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
     require(!plan.has_step(|step| matches!(step, Step::DeleteTopic(_))))?;
@@ -36,8 +36,8 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
 pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
-    // Every plan with transactions has the transactional id `a`. The plan does not fail if ListTransactions returns a
-    // different result.
+    // Every random fault plan with transactions has the transactional id `a`. The plan does not fail if
+    // ListTransactions returns a different result.
     let tools = [
         Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
         Step::DescribeTransaction("a".to_owned()),

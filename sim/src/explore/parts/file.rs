@@ -33,20 +33,20 @@ pub(super) const NAMED: (&str, &str) = ("part-", ".result");
 /// The format number of result files. A file without a number has format 1.
 const FORMAT: u64 = 1;
 
-/// The result of a finished part of a search.
+/// The result of one finished part of a random search that is split across processes.
 #[derive(Clone, Debug)]
 pub struct Finished {
-    /// The search that this part belongs to.
+    /// The parameters of the split search that this part belongs to.
     pub search: Search,
-    /// The number of the part, starting at 1.
+    /// The number of this part of the split search, starting at 1.
     pub number: u64,
-    /// How long the part ran, in milliseconds.
+    /// How long this part of the search ran, in milliseconds.
     pub millis: u64,
-    /// The summary of the part's trials.
+    /// The summary of the trials that this part of the search ran.
     pub summary: Summary,
 }
 
-/// Returns the path of a part's result file.
+/// Returns the path of the result file for one part of a split search.
 pub(super) fn path_of(folder: &Path, Part { number, of }: Part) -> PathBuf {
     let (width, (begin, end)) = (of.to_string().len(), NAMED);
     folder.join(format!("{begin}{number:0width$}-of-{of}{end}"))

@@ -1,4 +1,4 @@
-//! Adds up the result files that the parts of a search write into one folder.
+//! Combines the result files that the parts of a split random search write into one folder.
 
 use super::file::{Finished, NAMED, path_of};
 use super::place::Part;
@@ -8,23 +8,23 @@ use crate::scenario::problem::Problem;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The combined result of the parts in a folder.
+/// The combined result of the parts of a split search whose result files are in one folder.
 #[derive(Clone, Debug)]
 pub struct Sum {
-    /// The search that the parts belong to.
+    /// The parameters of the split search that the result files belong to.
     pub search: Search,
-    /// The summary of the trials of all finished parts.
+    /// The summary of the trials of all finished parts of the search.
     pub summary: Summary,
-    /// The total running time of all parts, in milliseconds.
+    /// The total running time of all parts of the search, in milliseconds.
     pub millis: u64,
-    /// The running time of the slowest part, in milliseconds.
+    /// The running time of the slowest part of the search, in milliseconds.
     pub longest_millis: u64,
-    /// The numbers of the parts that have not finished.
+    /// The numbers of the search parts that have not finished.
     pub missing: BTreeSet<u64>,
 }
 
 impl Sum {
-    /// Adds up the parts in a folder. A copy of a file is not counted again.
+    /// Combines the result files of a split search that are in one folder. A copy of a file is not counted again.
     ///
     /// # Errors
     /// If the folder has no result file, a file cannot be read, or the files belong to different searches.
@@ -48,7 +48,7 @@ impl Sum {
         Ok(sum)
     }
 
-    /// Formats the missing part numbers as job schedulers accept them: `3,7-9`.
+    /// Formats the numbers of the unfinished search parts as job schedulers accept them: `3,7-9`.
     pub fn missing_in_words(&self) -> String {
         let missing: Vec<u64> = self.missing.iter().copied().collect();
         let ranges = missing.chunk_by(|one, next| one + 1 == *next).map(|range| match range {
@@ -59,7 +59,7 @@ impl Sum {
     }
 }
 
-/// Returns whether the folder already has a result for this part.
+/// Returns whether the folder already has a result file for this part of the search.
 ///
 /// # Errors
 /// If the folder belongs to another search.
@@ -67,7 +67,7 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
     let files = files_in(folder)?;
     let path = path_of(folder, part);
     let own = files.iter().find(|file| **file == path);
-    // Check only one file, since there may be thousands. `Sum::of` checks all of them.
+    // Check only one result file, since there may be thousands. `Sum::of` checks all of them.
     if let Some(known) = own.or(files.first()) {
         part_of(search, "this part", known)?;
     }

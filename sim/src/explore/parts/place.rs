@@ -5,12 +5,12 @@ use std::fmt;
 /// The maximum number of parts of a search.
 pub(super) const MOST_PARTS: u64 = 100_000;
 
-/// One of the parts of a search.
+/// One part of a random search whose seeds are split across processes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Part {
-    /// The number of this part, starting at 1.
+    /// The number of this part of the search, starting at 1.
     pub number: u64,
-    /// The total number of parts.
+    /// The total number of parts that the search is split into.
     pub of: u64,
 }
 
@@ -28,7 +28,8 @@ const SCHEDULERS: [Scheduler; 3] = [
         variable: "JOB_COMPLETION_INDEX",
         number: |index, _| index.saturating_add(1),
     },
-    // A Slurm array may start at 0 or 1. Its bounds cannot be used, because a resubmitted task is a new array.
+    // The task ids of a Slurm array may start at 0 or 1, so id 0 means the last part. The array's lowest id cannot
+    // serve as the offset, because a resubmitted task forms a new array.
     Scheduler {
         name: "a Slurm array",
         variable: "SLURM_ARRAY_TASK_ID",
@@ -81,7 +82,7 @@ impl Part {
         }
     }
 
-    /// Returns how many trials this part runs if the whole search has `trials` trials.
+    /// Returns how many trials this part of a split search runs if the whole search has `trials` trials.
     pub fn share_of(self, trials: u64) -> u64 {
         trials.saturating_sub(self.number - 1).div_ceil(self.of)
     }
