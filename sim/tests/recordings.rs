@@ -1,9 +1,9 @@
-//! Replays recordings of real clusters. The simulated cluster must match each recording step by step.
+//! Replays recordings of real Kafka clusters. The simulated cluster must match each recording step by step.
 //!
-//! Each recording is one test, named by release and story: `2.8.2/leader-killed`. `TRIAL_CLUSTERS=DIRECTORY` uses other
-//! recordings than those in `sim/vectors/clusters`. The races whose outcome had to be forced are stored in a snapshot,
-//! so that a new race is noticed (`TRIAL_BLESS=1` writes the snapshot). A recording with one changed value must differ
-//! in the changed step.
+//! Each recording is one test, named by release and scenario: `2.8.2/leader-killed`. `TRIAL_CLUSTERS=DIRECTORY` uses
+//! other recordings than those in `sim/vectors/clusters`. Where a race can end either way, the replay forces the
+//! recorded outcome. These races are listed in a snapshot, so that a new race is noticed (`TRIAL_BLESS=1` writes the
+//! snapshot). If one value in a recording is changed, the replay must report a difference in that step.
 
 mod json_files;
 
@@ -16,7 +16,7 @@ use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
 
-/// The directory of the snapshots that list the forced races.
+/// The directory of the snapshots that list the races in which a replay had to force the real cluster's outcome.
 const FORCED: &str = "sim/tests/snapshots/recordings";
 
 fn main() -> std::process::ExitCode {
@@ -49,7 +49,8 @@ fn main() -> std::process::ExitCode {
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
 
-/// Checks that the simulated cluster matches the recording, and that the forced races match the snapshot.
+/// Checks that the simulated cluster matches the recording of a real cluster, and that the races whose outcome had to
+/// be forced are those in the snapshot.
 fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     let recording = Recording::read(file).map_err(|problem| problem.render(false))?;
     let comparison = compare(&recording);
@@ -71,7 +72,8 @@ fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     Err(Failed::from(format!("{path} differs; TRIAL_BLESS=1 accepts it\n{told}")))
 }
 
-/// Changes one recorded value at a time, and checks that each change is reported as a difference in its step.
+/// Changes one value at a time in the recording of a real cluster, and checks that the replay reports a difference in
+/// the changed step.
 fn changed(file: &Path) -> Result<(), Failed> {
     let text = std::fs::read_to_string(file).map_err(|error| error.to_string())?;
     let whole: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
@@ -101,7 +103,8 @@ fn changed(file: &Path) -> Result<(), Failed> {
     Ok(())
 }
 
-/// A change to a recording: its description, the step index, the JSON pointer within the step, and the new value.
+/// A deliberate change to the recording of a real cluster: its description, the step index, the JSON pointer within the
+/// step, and the new value.
 type Change = (&'static str, usize, String, Value);
 
 fn transaction_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
@@ -115,7 +118,8 @@ fn transaction_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Faile
 
 fn zookeeper_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
     let steps = whole["steps"].as_array().expect("the recording has steps");
-    // The first step with a batch in a log. It is replayed before any race is forced.
+    // Finds the first recorded step in which a log has a batch. The replay reaches that step before it has to force the
+    // outcome of any race.
     let written = steps.iter().position(|step| step.pointer("/then/replicas/0/1/batches/0").is_some());
     let written = written.ok_or("no step has a batch in a log")?;
     let produced = steps.iter().position(|step| step.pointer("/do/0/produce/told").is_some());
@@ -141,7 +145,8 @@ fn zookeeper_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed>
     ])
 }
 
-/// Returns the changes for a KRaft recording: to the first observed step, and to the first step that has a partition.
+/// Returns deliberate changes to the recording of a real KRaft cluster, which the replay must detect. They alter the
+/// first observed step and the first step that has a partition.
 fn of_quorum_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
     let controllers = whole["steps"][first]["then"]["quorum"]["controllers"].as_object();
     let controller = controllers.and_then(|all| all.keys().next()).ok_or("the step has no controller")?;
@@ -197,7 +202,7 @@ fn voters_that_change() -> Result<(), Failed> {
     if comparison.difference.is_some() || comparison.needs.is_some() {
         return Err(Failed::from(told));
     }
-    // With four voters, two are not a majority, so no controller is active to fence broker 2.
+    // If node 3 stays a voter, two of four voters are not a majority, so no controller is active to fence broker 2.
     let keeps = text.replace("{\"remove_voter\": \"controller-3\", \"told\": \"ok\"},", "");
     let keeps = keeps.replace("\"remove_voter\": \"broker-3\", \"told\"", "\"wait_ms\": 0, \"note\"");
     let keeps = keeps.replace("{\"error\": \"VoterNotFoundException\"}", "\"nothing\"");
@@ -208,8 +213,8 @@ fn voters_that_change() -> Result<(), Failed> {
     }
 }
 
-/// Compares a stored recording in which the value at one JSON pointer is replaced. An error is the message for bad
-/// input.
+/// Replaces the value at one JSON pointer in the recording of a real cluster, and compares the simulation with the
+/// result. Returns the error message if the changed recording is invalid.
 fn compare_with(name: &str, pointer: &str, value: Value) -> Result<Comparison, String> {
     let text =
         std::fs::read_to_string(format!("sim/vectors/clusters/{name}.json")).expect("the recording exists");
@@ -219,7 +224,8 @@ fn compare_with(name: &str, pointer: &str, value: Value) -> Result<Comparison, S
     Ok(compare_within(&read.map_err(|problem| problem.render(false))?, 16))
 }
 
-/// A wrong value in any of these fields is a difference in its step, or is rejected with the given message.
+/// Checks that a wrong value in each of several fields of a real cluster's recording is either reported as a difference
+/// in its step or rejected with the expected message.
 fn fields_that_are_compared() -> Result<(), Failed> {
     const NAME: &str = "kraft-4.4.0/last-replica-killed";
     for (pointer, value, expected) in [
@@ -239,8 +245,8 @@ fn fields_that_are_compared() -> Result<(), Failed> {
     Ok(())
 }
 
-/// A follower's checkpoint may still hold its previous value. An older value is a difference, and so is the previous
-/// value at the leader.
+/// In the recording of a real cluster, a follower's checkpoint file may still hold its previous value. The replay
+/// reports a difference for an older value, and for the previous value at the leader.
 fn late_checkpoint() -> Result<(), Failed> {
     // Step 5 appends the record at offset 6, and broker 1 is the leader.
     for (broker, offset, differs_in) in [(2, 6, None), (2, 5, Some(5)), (1, 6, Some(5))] {
@@ -258,7 +264,7 @@ fn late_checkpoint() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Each invalid recording is rejected with a specific error.
+/// Checks that each malformed recording of a real cluster is rejected with a specific error.
 fn bad_input() -> Result<(), Failed> {
     let good = r#"{"kafka": "2.8.2", "mode": "ZooKeeper", "brokers": [1, 2], "settings": {}, "steps": [
       {"words": "w", "do": [{"create_topic": {"name": "t", "assignment": [[1, 2]]}}],

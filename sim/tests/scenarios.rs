@@ -1,4 +1,5 @@
-//! Runs every scenario in every release that it has a verdict for. Each pair is one test, and can be selected by name.
+//! Runs every scenario in every Kafka release for which its file has an expected result (`verdicts`). Each pair of
+//! scenario and release is one test, and can be selected by name.
 //!
 //! - `truncation/high-watermark::eras` runs the scenario in all its releases with seed 0, which has no jitter. These
 //!   runs produce the story snapshot and the table of releases, and are checked against the bug catalogue.
@@ -87,7 +88,7 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
         let result = run_prepared(ready, era, seed, false, Budget::default(), &prepare);
         let mut result = result.map_err(|problem| problem.render(false))?;
         if !differences(ready.verdict(era), &result).is_empty() {
-            // A step may have an effect only in another release. `run` checks the other releases too.
+            // A step without effect in this release may have an effect in another, so `run` checks those too.
             result = run(ready, era, seed, false).map_err(|problem| problem.render(false))?;
         }
         as_written(ready, &result)?;
@@ -99,13 +100,13 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
     Ok(())
 }
 
-/// Whether checkers are compared with a full recomputation in this release. That is slow in the longest scenarios, so
-/// they do it only in their first release.
+/// Whether the checkers' incremental state is compared with a full recomputation in this release. That is slow, so the
+/// longest scenarios do it only in their first release.
 fn can_be_recomputed(ready: &Ready, index: usize) -> bool {
     index == 0 || !json_files::is_long(Path::new(&ready.parsed.source.name))
 }
 
-/// Fails unless the run has the verdict that its file expects.
+/// Fails unless the run has the result that its scenario file expects (`verdicts`).
 fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
     let lines = differences(ready.verdict(&result.era), result);
     if lines.is_empty() {
@@ -116,7 +117,8 @@ fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
     Err(Failed::from(format!("not as written; reproduce with: {again}\n{}", lines.join("\n"))))
 }
 
-/// Returns the path of a release's story snapshot: `x.snap` for the first traced release, `x.2.8.2.snap` for others.
+/// Returns the path of the snapshot with a run's printed story: `x.snap` for the first release whose story the scenario
+/// prints, and `x.2.8.2.snap` for the others.
 fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     let release = ready.eras[index].release;
     let traced: Vec<_> = match &ready.scenario().trace {
@@ -132,7 +134,8 @@ fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     }
 }
 
-/// Adjacent releases whose verdicts differ without a deciding rule: the scenario, the later release, and the reason.
+/// Exceptions to the check that a release-dependent rule explains every change of a scenario's result between adjacent
+/// releases. Each entry has the scenario, the later release, and the reason.
 const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     ("consumer/slow-link", "2.0.1", CONSUMERS_TIME_OUT),
     ("consumer/slow-link-threshold", "2.0.1", CONSUMERS_TIME_OUT),
@@ -177,7 +180,8 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
         }
         results.push(result);
     }
-    // Where two verdicts differ, there must be a deciding rule, or an entry in `MORE_THAN_RULES`.
+    // If the scenario's result differs between adjacent releases, a release-dependent rule must explain the difference,
+    // or `MORE_THAN_RULES` must list it.
     for (earlier, later, deciding) in decisive::differences(ready, &results) {
         in_the_museum(ready, [&results[earlier], &results[later]], &deciding)?;
         let later = results[later].era.release.to_string();
@@ -199,8 +203,8 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
     compare(ready, &PathBuf::from(format!("snapshots/{name}.eras.snap")), &text)
 }
 
-/// If a rule decides between a release that violates a property and a later release that does not, the rule fixes a
-/// bug. Checks that the bug catalogue lists that bug.
+/// If a release-dependent rule explains why one release violates a property and a later release does not, the rule
+/// represents a bug fix. Checks that the bug catalogue lists that bug.
 fn in_the_museum(
     ready: &Ready,
     [earlier, later]: [&RunResult; 2],
@@ -223,7 +227,7 @@ fn in_the_museum(
     }
 }
 
-/// Checks that the course page and the matrix page match the scenario files.
+/// Checks that the generated documentation of the scenarios (the course and the matrix of results) is up to date.
 fn course() -> Result<(), Failed> {
     let files = json_files::below(Path::new("scenarios"));
     let all: Result<Vec<Ready>, _> = files.iter().map(|file| parse::read(file, None, &[])).collect();

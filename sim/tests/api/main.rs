@@ -1,10 +1,11 @@
 //! Programs keep compiling: nothing that the libraries `kafka` and `trial` have released is removed or changed.
 //!
-//! `released.tsv` has every public path of the last release, with its signature, members and traits. It also records which
-//! structs and enums a program can build or match completely, since a new field or variant breaks that program. New items pass.
-//! With `TRIAL_RELEASE_API=1` the check, if it passes, adds the new items to the record: do that for a release.
+//! `released.tsv` has every public path of the last release, with its signature, members and traits. It also records
+//! which structs and enums a program can build or match completely, since a new field or variant breaks that program.
+//! New items pass. With `TRIAL_RELEASE_API=1` the check, if it passes, adds the new items to `released.tsv`: do that
+//! for a release.
 //!
-//! Documenting both crates takes a minute, so CI asks for the check with `-- --ignored`.
+//! Documenting both crates takes a minute, so the test is ignored by default. CI runs it with `-- --ignored`.
 
 mod renamed;
 mod signature;
@@ -45,7 +46,7 @@ fn surface_of(crates: &[Value], members: Members) -> Surface {
 #[ignore = "documents both crates"]
 fn nothing_released_is_removed_or_changed() {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-    // The workspace's own target directory has the dependencies already checked.
+    // Reuses the workspace's target directory, in which Cargo has already checked the dependencies.
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
     let crates = document(package, &["trial-kafka", "trial"], &["kafka", "trial"], target);
     let record = package.join("tests/api/released.tsv");
@@ -61,7 +62,7 @@ fn nothing_released_is_removed_or_changed() {
     }
 }
 
-/// The surface of a library with this source.
+/// Returns the public API of a library crate that has this source code.
 fn surface_of_source(source: &str, members: Members) -> Surface {
     let folder = tempfile::tempdir().expect("a directory");
     let manifest =

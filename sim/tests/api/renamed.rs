@@ -19,7 +19,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("ViewModel", "Picture"),
 ];
 
-/// The name under which a type is written in the recorded signatures.
+/// Returns the name that a type has in `released.tsv`, which is its former name if the type was renamed.
 pub fn recorded_name(name: &str) -> &str {
     RENAMED.iter().find(|(current, _)| *current == name).map_or(name, |(_, former)| former)
 }

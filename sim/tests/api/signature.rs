@@ -1,21 +1,21 @@
 //! Writes the types and signatures of rustdoc's JSON as Rust text.
 //!
-//! A type is written with the last segment of its path, so that moving it to another module changes no signature. The names of
-//! parameters and of lifetimes are left out: callers do not depend on them.
+//! A type is written with the last segment of its path, so that moving it to another module changes no signature. The
+//! names of parameters and of lifetimes are left out: callers do not depend on them.
 
 use serde_json::Value;
 
-/// The elements of a JSON array; none for any other value.
+/// Returns the elements of a JSON array, or an empty slice for any other value.
 pub fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The text of a JSON string; empty for any other value.
+/// Returns the text of a JSON string, or an empty string for any other value.
 pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// The tag and the content of an enum in rustdoc's JSON.
+/// Returns the variant name and the content of an enum value in rustdoc's JSON.
 pub fn tagged(value: &Value) -> (&str, &Value) {
     match value {
         Value::Object(entries) => entries.iter().next().map_or(("", value), |(tag, content)| (tag, content)),
@@ -31,7 +31,7 @@ fn surrounded(before: &str, inner: String, after: &str) -> String {
     if inner.is_empty() { inner } else { format!("{before}{inner}{after}") }
 }
 
-/// Writes the signatures of one crate.
+/// Formats the types and signatures in one crate's rustdoc JSON as Rust text.
 #[derive(Copy, Clone)]
 pub struct Writer<'a> {
     /// rustdoc's table from the id of an item to the path where it is defined.
@@ -41,7 +41,7 @@ pub struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// A type.
+    /// Formats a type from rustdoc's JSON as Rust text.
     pub fn of_type(self, value: &Value) -> String {
         let (tag, inner) = tagged(value);
         let mutable = if inner["is_mutable"] == true { "mut " } else { "" };
@@ -76,7 +76,7 @@ impl Writer<'_> {
         list(items(types).iter().map(|one| self.of_type(one)), ", ")
     }
 
-    /// A named type or a trait, with its arguments.
+    /// Formats a named type or a trait, with its generic arguments, as Rust text.
     pub fn of_path(self, path: &Value) -> String {
         let defined = items(&self.paths[path["id"].to_string()]["path"]).last();
         let name = defined.map_or_else(|| text(&path["path"]).rsplit("::").next().unwrap_or_default(), text);
@@ -105,7 +105,7 @@ impl Writer<'_> {
         format!("{name}{arguments}")
     }
 
-    /// The traits in a list of bounds.
+    /// Formats the traits in a list of generic bounds as Rust text.
     pub fn of_bounds(self, bounds: &Value) -> String {
         let traits = items(bounds).iter().filter_map(|bound| bound.get("trait_bound"));
         let written = traits.map(|bound| {
@@ -115,7 +115,7 @@ impl Writer<'_> {
         list(written, " + ")
     }
 
-    /// The parameters of an item and their bounds, in angle brackets. A lifetime is `'_`.
+    /// Formats an item's generic parameters and their bounds, in angle brackets. A lifetime is written as `'_`.
     pub fn of_generics(self, generics: &Value, with_lifetimes: bool) -> String {
         let parameters = items(&generics["params"]).iter().map(|one| match tagged(&one["kind"]) {
             ("lifetime", _) if with_lifetimes => "'_".to_owned(),
@@ -132,7 +132,7 @@ impl Writer<'_> {
         surrounded("<", list(parameters.chain(predicates), ", "), ">")
     }
 
-    /// The parameters and the result of a function.
+    /// Formats the parameter types and the return type of a function as Rust text.
     pub fn of_call(self, signature: &Value) -> String {
         let inputs = items(&signature["inputs"]).iter().map(|input| {
             if input[0] == "self" {

@@ -1,29 +1,30 @@
-//! Lists what a program can rely on in a crate, from rustdoc's JSON: every public path, with the facts about it.
+//! Extracts a crate's public API from rustdoc's JSON: every public path, with its signature, members and traits.
 
 use crate::signature::{Writer, items, tagged, text};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The facts about each public path. Each fact is one line of text.
+/// A crate's public API. Maps each public path to lines of text that describe its signature, members and traits.
 pub type Surface = BTreeMap<String, BTreeSet<String>>;
 
-/// The types in these folders may gain fields and variants (`docs/promises.md`).
+/// The compatibility promise (`docs/promises.md`) allows the types in these folders to gain fields and variants.
 const MAY_GROW: [&str; 4] = ["src/messages/", "src/note/", "src/rules/", "src/config/"];
 
-/// Traits that the compiler implements, and that programs do not ask for.
+/// Compiler-implemented traits that the API compatibility check ignores, because programs do not rely on them.
 const IGNORED_TRAITS: [&str; 7] =
     ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"];
 
-/// Whether the members of an item are listed under each of its paths.
+/// Whether an item that is exported under several paths has its members listed under every path or only one.
 #[derive(Copy, Clone, PartialEq)]
 pub enum Members {
-    /// For the current code: any of the paths may be the one that a release has recorded.
+    /// Lists an item's members under every path. Used for the current code, because `released.tsv` may have any of the
+    /// paths.
     UnderEveryPath,
-    /// For the record of a release, which would otherwise repeat itself.
+    /// Lists an item's members under one path only. Used for `released.tsv`, to avoid duplicate entries.
     UnderOnePath,
 }
 
-/// Adds the public items of one crate.
+/// Adds the public items in one crate's rustdoc JSON to `surface`.
 pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
     let walker = Walker { index: &json["index"], writer: Writer { paths: &json["paths"], self_type: None } };
     let root = walker.item(&json["root"]);
@@ -46,7 +47,7 @@ struct Walker<'a> {
 }
 
 impl<'a> Walker<'a> {
-    /// The item with this id; null if it is private, or in another crate.
+    /// Returns the rustdoc item with this id, or JSON null if the item is private or in another crate.
     fn item(&self, id: &Value) -> &'a Value {
         &self.index[id.to_string()]
     }
@@ -75,7 +76,7 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// What kind of item it is, with its signature and without its name.
+    /// Returns an item's declaration as text: its kind and its signature, without its name.
     fn declaration(&self, item: &Value, writer: Writer<'_>) -> String {
         let (kind, inner) = tagged(&item["inner"]);
         match kind {
@@ -128,14 +129,15 @@ impl<'a> Walker<'a> {
             _ => return,
         }
         self.add_impls(&inner["impls"], facts);
-        // rustdoc does not work out the auto traits of a hidden type, so they are not judged.
+        // rustdoc does not compute the auto traits of a hidden type, so the check assumes `Send` and `Sync`.
         let is_synthetic = |item: &Value| item["inner"]["impl"]["is_synthetic"] == true;
         if members == Members::UnderEveryPath && !self.children(&inner["impls"]).any(is_synthetic) {
             facts.extend(["impl Send", "impl Sync"].map(str::to_owned));
         }
     }
 
-    /// The fields of a struct or of a variant. If a program can write a literal of it, also that there are no others.
+    /// Adds a line for each field of a struct or variant. If a program can construct the type with a literal, also adds
+    /// a line that says that there are no other fields.
     fn add_fields(&self, owner: &Value, shape: &'a Value, prefix: &str, facts: &mut BTreeSet<String>) {
         let ids = match tagged(shape) {
             ("tuple", ids) => ids,
@@ -181,14 +183,15 @@ impl<'a> Walker<'a> {
     }
 }
 
-/// Whether a new field or variant of this item breaks the promise.
+/// Whether adding a field or variant to this type would break the compatibility promise (`docs/promises.md`).
 fn is_closed(item: &Value) -> bool {
     let file = text(&item["span"]["filename"]).replace('\\', "/");
     !item["attrs"].to_string().contains("non_exhaustive")
         && !MAY_GROW.iter().any(|folder| file.starts_with(folder))
 }
 
-/// The text of a record: a line for each path, with its facts separated by tabs.
+/// Formats a public API for `released.tsv`: one line per path, with its signature, members and traits separated by
+/// tabs.
 pub fn to_text(surface: &Surface) -> String {
     let line = |(path, facts): (&String, &BTreeSet<String>)| {
         facts.iter().fold(path.clone(), |line, fact| line + "\t" + fact) + "\n"
@@ -196,7 +199,7 @@ pub fn to_text(surface: &Surface) -> String {
     surface.iter().map(line).collect()
 }
 
-/// Reads what [`to_text`] has written.
+/// Parses the public API listing that [`to_text`] writes.
 pub fn from_text(record: &str) -> Surface {
     let entry = |line: &str| {
         let mut parts = line.split('\t').map(str::to_owned);
@@ -205,7 +208,7 @@ pub fn from_text(record: &str) -> Surface {
     record.lines().map(entry).collect()
 }
 
-/// The facts of a release that are no longer true, a line each.
+/// Returns one line for each part of the released API that the current API has removed or changed.
 pub fn broken(released: &Surface, current: &Surface) -> Vec<String> {
     let mut lines = Vec::new();
     for (path, facts) in released {

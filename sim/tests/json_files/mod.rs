@@ -10,7 +10,7 @@ pub fn below(directory: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// All scenarios of the repository.
+/// Returns the paths of all scenario files in the repository.
 #[allow(dead_code, reason = "not every test is about scenarios")]
 pub fn scenarios() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
@@ -19,8 +19,8 @@ pub fn scenarios() -> Vec<PathBuf> {
     files
 }
 
-/// Whether a scenario takes about fifty times as long as others: the reference run, and those with busy-looping
-/// consumers.
+/// Whether a scenario runs about fifty times as long as the others. That is true of the benchmark (the reference run)
+/// and of the scenarios with busy-looping consumers.
 #[allow(dead_code, reason = "not every test is about scenarios")]
 pub fn is_long(file: &Path) -> bool {
     const LONG: [&str; 3] =

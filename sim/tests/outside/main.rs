@@ -14,13 +14,13 @@ use std::process::Command;
 /// The example's path dependency on `trial`, as written in its manifest.
 const PATH: &str = "path = \"../..\"";
 
-/// The released commits (`docs/promises.md`).
+/// The commits of Trial's releases (`docs/promises.md`), whose example crates must still build.
 const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
 
-/// The number of trials per profile and release whose hashes are compared.
+/// The number of random trials, per exploration profile and Kafka release, whose run hashes are compared.
 const TRIALS: u64 = 10;
 
-/// A program that is added to the example. It prints the combined hash of a number of trials.
+/// The source of a program that is added to the example crate. It prints the combined run hash of several trials.
 const HASHES: &str = r#"//! Prints hashes of trials. Arguments: the trial count, then profile and release pairs.
 fn main() {
     let given: Vec<String> = std::env::args().skip(1).collect();
@@ -32,7 +32,7 @@ fn main() {
 }
 "#;
 
-/// Copies a directory, except for `target` and `found`.
+/// Copies a directory recursively, except for the subdirectories `target` and `found`.
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("the directory is made");
     for entry in std::fs::read_dir(from).expect("the directory exists") {
@@ -55,7 +55,8 @@ fn kept(name: &str) -> PathBuf {
 fn run(program: &str, directory: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new(program);
     command.args(arguments).current_dir(directory).env("CARGO_TARGET_DIR", kept("outside"));
-    // Matches a release build in the settings that could affect a hash. Omitting debug information writes a third less.
+    // Uses the Cargo profile settings of a release build where they could affect a run hash. Without debug information,
+    // the build output is a third smaller.
     for setting in ["DEBUG", "DEBUG_ASSERTIONS", "OVERFLOW_CHECKS"] {
         command.env(format!("CARGO_PROFILE_DEV_{setting}"), "false");
     }
@@ -86,7 +87,7 @@ fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
         let archive = outside.path().join("example.tar").display().to_string();
         run("git", repository(), &["archive", "--output", &archive, &format!("{commit}:{EXAMPLE}")]);
         run("tar", outside.path(), &["-xmf", &archive]);
-        // With other versions of the dependencies, Cargo would compile the simulator again.
+        // Copies the current lock file, because with other dependency versions Cargo would recompile the simulator.
         let lock = repository().join(EXAMPLE).join("Cargo.lock");
         std::fs::copy(lock, outside.path().join("Cargo.lock")).expect("the lock file is copied");
     } else {

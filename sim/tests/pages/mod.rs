@@ -59,17 +59,17 @@ pub fn with_contents(body: &str) -> String {
     format!("{}\n\n{}", contents.trim_start(), body.trim_start())
 }
 
-/// Returns whether pages and snapshots are written instead of compared.
+/// Returns whether the tests overwrite generated pages and snapshots (`TRIAL_BLESS=1`) instead of comparing them.
 pub fn are_written() -> bool {
     std::env::var_os("TRIAL_BLESS").is_some_and(|wanted| wanted == "1")
 }
 
-/// Returns the command that regenerates the pages of `test`.
+/// Returns the shell command that regenerates the documentation pages that `test` checks.
 fn command(test: &str) -> String {
     format!("TRIAL_BLESS=1 cargo test --workspace --all-features --test {test}")
 }
 
-/// Checks or writes a page that is entirely generated.
+/// Compares an entirely generated documentation page with `text`, or overwrites the page if `TRIAL_BLESS=1`.
 ///
 /// # Errors
 /// If the page differs from `text`. The error has the difference and the command that regenerates the page.
@@ -79,7 +79,8 @@ pub fn whole(page: &str, text: &str, test: &str) -> Result<(), String> {
     compare(page, &old, &new, test)
 }
 
-/// Checks or writes the part of a page between `<!-- NAME: begin … -->` and `<!-- NAME: end -->`.
+/// Compares the part of a documentation page between `<!-- NAME: begin … -->` and `<!-- NAME: end -->` with `text`, or
+/// overwrites that part if `TRIAL_BLESS=1`.
 ///
 /// # Errors
 /// If that part differs from `text`, or if the page lacks the two markers.

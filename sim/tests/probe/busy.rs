@@ -1,4 +1,5 @@
-//! The workload of the determinism tests: a busy world of probes, with faults derived from a separate seed.
+//! The workload of the determinism tests: test nodes (`Probe`) that exchange many messages, with faults derived from a
+//! separate seed.
 
 use super::world;
 use kafka::command::Command;
@@ -9,7 +10,8 @@ use trial::world::{MessageFate, MessageMatch, Side, Survives, World};
 
 pub const NODES: u64 = 4;
 
-/// Builds a world in which every node sends to every other node on two channels. All commands are scheduled in advance.
+/// Builds a simulation in which every node sends to every other node on two channels. All commands to the nodes are
+/// scheduled in advance.
 pub fn workload(seed: u64) -> World {
     let mut world = world(NODES as usize, seed);
     let mut at = 0;
@@ -34,7 +36,7 @@ pub fn workload(seed: u64) -> World {
     world
 }
 
-/// Injects one fault, chosen by `draw` and not by the world's own random numbers.
+/// Injects one fault. The number `draw` selects the fault, so the simulation's own random numbers are not used.
 pub fn interfere(world: &mut World, draw: u64) {
     let node = |shift: u32| NodeId((draw >> shift) as u16 % NODES as u16);
     match draw % 14 {

@@ -197,7 +197,7 @@ pub const COST: Micros = Micros(10);
 /// The one-way network latency.
 pub const LATENCY: Micros = Micros(1000);
 
-/// Builds a world of `nodes` probes. With seed 0, the latency is 1 ms each way, without jitter.
+/// Builds a simulation with `nodes` test nodes. With seed 0, the latency is 1 ms each way, without jitter.
 pub fn world(nodes: usize, seed: u64) -> World {
     world_with(nodes, seed, NetworkSpec::default())
 }
@@ -222,35 +222,35 @@ pub fn world_with(nodes: usize, seed: u64, network: NetworkSpec) -> World {
     World::with_processes(&spec, &options, |_, _| Process::Custom(Box::new(Probe::default())))
 }
 
-/// Sends a command to a probe at the current time.
+/// Sends a text command to a test node at the current simulated time.
 pub fn tell(world: &mut World, node: u16, words: &str) {
     world.command(NodeId(node), Command::DeleteZnode(words.to_owned()));
 }
 
-/// Advances the world by `micros` microseconds.
+/// Advances the simulation by `micros` microseconds.
 pub fn pass(world: &mut World, micros: u64) {
     let until = world.now() + Micros(micros);
     while world.step(until).is_some() {}
 }
 
-/// Sends a command to a probe, and advances time until the probe has executed it.
+/// Sends a text command to a test node, and advances simulated time until the node has executed it.
 pub fn order(world: &mut World, node: u16, words: &str) {
     tell(world, node, words);
     pass(world, 100);
 }
 
-/// The probe of a node.
+/// Returns the [`Probe`], the test state machine, that runs on a node.
 pub fn probe(world: &World, node: u16) -> &Probe {
     world.nodes.custom(NodeId(node)).expect("a probe")
 }
 
-/// Returns a probe's log, without times and without the `start` entries.
+/// Returns the inputs that a test node has logged, without their times and without the `start` entries.
 pub fn log(world: &World, node: u16) -> Vec<&str> {
     let lines = probe(world, node).log.iter().map(|(_, line)| line.as_str());
     lines.filter(|line| *line != "start").collect()
 }
 
-/// Returns the time at which a probe first logged `line`, in microseconds.
+/// Returns the time at which a test node first logged `line`, in microseconds.
 pub fn when(world: &World, node: u16, line: &str) -> u64 {
     let found = probe(world, node).log.iter().find(|(_, written)| written == line);
     found.unwrap_or_else(|| panic!("{line}: {:?}", probe(world, node).log)).0.0

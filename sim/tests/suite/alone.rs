@@ -1,5 +1,5 @@
-//! Runs the binary in an empty folder. Every example of every `--help` must work there, and the built-in stories must
-//! equal those of the repository.
+//! Runs the `trial` binary in an empty folder. Every example of every `--help` must work there, and the scenarios built
+//! into the binary must equal those of the repository.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -19,7 +19,7 @@ fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
     text.into_owned()
 }
 
-/// For each command, the flags that shorten a long search. These values replace those of an example.
+/// For each command, the flags that shorten a long search. Their values replace those in the `--help` examples.
 const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("explore", &[("--trials", "20"), ("--for", "2s")]),
     ("museum", &[("--trials", "1"), ("--shrink", "1s")]),
@@ -28,10 +28,11 @@ const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("why", &[("--moments", "4"), ("--futures", "2")]),
 ];
 
-/// The commands that search for a long time unless a flag limits them.
+/// The `trial` commands that search for a long time unless a flag limits them.
 const ENDLESS: [&str; 3] = ["explore", "shrink", "why"];
 
-/// The flags whose examples cannot be shortened and are skipped, each with the place where it is tested.
+/// The flags whose `--help` examples are skipped because they cannot be shortened, each with the place where the flag
+/// is tested instead.
 const EXCEPTED: [(&str, &str); 1] =
     [("--planted", "searches for each planted bug in turn; tests/suite/museum.rs searches for one")];
 
@@ -67,7 +68,7 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
         }
     }
     if let Some(all) = words.iter_mut().find(|word| *word == "scenarios") {
-        // Another test checks the verdicts of all stories, and CI runs them all with the release build.
+        // Runs only one folder of scenarios. Another test checks them all, and so does CI with the release build.
         *all = "durability".to_owned();
     }
     if name == "museum" && is_shorter && !words.iter().any(|word| word == "--era") {
@@ -99,7 +100,7 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
     for (command, page) in pages {
         let examples = examples(&page);
         assert!(!examples.is_empty(), "{command} has no example:\n{page}");
-        // The examples of a page share a directory, because one may read a file that an earlier one wrote.
+        // The examples of a help page share a directory, because an example may read a file that an earlier one wrote.
         let empty = tempfile::tempdir().expect("a directory");
         let is_excepted =
             |words: &Vec<String>| EXCEPTED.iter().any(|(flag, _)| words.iter().any(|word| word == flag));
@@ -108,7 +109,7 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
                 continue;
             }
             let arguments: Vec<&str> = words.iter().map(String::as_str).collect();
-            // Exit code 1 means that a story failed or that a bug was found.
+            // Exit code 1 is accepted: it means that a scenario failed or that a bug was found.
             said(empty.path(), &arguments, &[0, 1]);
             ran.push(words);
         }
@@ -153,7 +154,7 @@ fn a_file_on_disk_takes_precedence_over_a_built_in_story() {
     assert!(text.contains("\"$schema\": \"../scenario.schema.json\""), "{text}");
     let schema = std::fs::read_to_string(path.join("scenario.schema.json")).expect("the file is written");
     assert_eq!(schema, said(path, &["schema"], &[0]));
-    // Other built-in stories still run, and a misspelt name gets a suggestion.
+    // The other built-in scenarios still run, and a misspelt scenario name gets a suggestion.
     said(path, &["run", "truncation/divergence"], &[0]);
     let output = trial(path, &["run", "truncation/divergance.json"]);
     let errors = String::from_utf8_lossy(&output.stderr);

@@ -55,7 +55,7 @@ fn topics(case: &Value) -> PartitionRacks {
     case["topics"].as_object().expect("topics").iter().map(of).collect()
 }
 
-/// Builds the subscription that a member of a test case sends in a release.
+/// Builds the subscription that a group member of a test vector sends in a Kafka release.
 fn subscription(member: &Value, assignor: &Assignor, era: &Era) -> Subscription {
     let owned: Vec<TopicPartition> = list(&member["owned"]).iter().map(partition).collect();
     let generation = number(&member["generation"]);
@@ -91,14 +91,15 @@ fn assign(case: &Value, assignor: &Assignor, era: &Era) -> Value {
     }
 }
 
-/// Returns everything that can make two releases assign differently.
+/// Returns all release-dependent behaviour that affects partition assignment, so that releases can be compared.
 fn deals(era: &Era) -> impl PartialEq {
     let rules = &era.rules;
     let of_sticky = (rules.sticky_assignor, rules.subscription_generation);
     (of_sticky, rules.range_assignor, rules.member_order, Grouping::of(era))
 }
 
-/// Compares all cases of a vector file, and returns the number of equal assignments.
+/// Compares the assignors' results with Kafka's for all cases in a test vector file. Returns the number of equal
+/// assignments.
 fn compare(file: &str, name: &str) -> usize {
     let assignor = Assignor::parse(name).expect("a built-in assignor");
     let mut equal = 0;
@@ -106,7 +107,7 @@ fn compare(file: &str, name: &str) -> usize {
     for case in cases(file) {
         for out in list(&case["out"]) {
             let runs = list(&out["versions"]).iter().filter_map(Value::as_str);
-            // Of releases that assign identically, only one is checked.
+            // If several Kafka releases assign partitions identically, only one of them is checked.
             let mut eras: Vec<Era> = Vec::new();
             for version in runs.flat_map(versions) {
                 let era = Era::parse(version).expect("a release");

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// A valid scenario. Each case makes one mistake in it.
+/// A valid scenario file. Each entry of `CASES` introduces one mistake into it.
 const GOOD: &str = r#"{
   "title": "t",
   "cluster": {
@@ -29,7 +29,7 @@ const GOOD: &str = r#"{
 }
 "#;
 
-/// Each case has a description of the mistake, a text in `GOOD`, and its replacement.
+/// Invalid scenario files. Each entry has a description of the mistake, a text in `GOOD`, and its replacement.
 const CASES: &[(&str, &str, &str)] = &[
     ("a misspelt verb", "\"kill\"", "\"kil\""),
     ("a misspelt condition", "\"acked\"", "\"aked\""),
@@ -183,7 +183,7 @@ const CASES: &[(&str, &str, &str)] = &[
     ("text after the end of the scenario", "\"holds\" }\n}", "\"holds\" }\n} }"),
 ];
 
-/// Cases that replace the whole file: a description of the mistake, and the file's bytes.
+/// Returns invalid files that are not derived from `GOOD`: a description of the mistake, and the file's bytes.
 fn files() -> Vec<(&'static str, Vec<u8>)> {
     let mut not_utf8 = GOOD.as_bytes().to_vec();
     let title = GOOD.find("\"t\"").expect("the scenario has a title");
@@ -222,14 +222,15 @@ fn trial(directory: &Path, arguments: &[&str]) -> Output {
     output.expect("the command starts")
 }
 
-/// Asserts exactly one error, this exit code, and an empty standard output. Returns the standard error.
+/// Asserts that a command printed exactly one error and no standard output, and exited with `code`. Returns its
+/// standard error.
 fn expect_error(what: &str, output: &Output, code: i32) -> String {
     let said = one_error(what, output, code);
     assert!(output.stdout.is_empty(), "{what}: {}", String::from_utf8_lossy(&output.stdout));
     said
 }
 
-/// Asserts exactly one error and this exit code. Returns the standard error.
+/// Asserts that a command printed exactly one error and exited with `code`. Returns its standard error.
 fn one_error(what: &str, output: &Output, code: i32) -> String {
     let said = String::from_utf8(output.stderr.clone()).expect("errors are text");
     assert_eq!(output.status.code(), Some(code), "{what}: {said}");
@@ -436,7 +437,7 @@ fn errors_during_a_run_have_their_own_exit_codes() {
         .expect("the file is written");
         trial(path, &["run", "x.json", "--era", "2.8"])
     };
-    // No node has the role at that time, so the step is impossible.
+    // The partition has no live follower by then, so the step that kills `follower of orders-0` is impossible.
     let produce = r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#;
     let output = with(&format!(
         r#"{produce}, {{ "kill": "broker-1" }}, {{ "kill": "broker-2" }}, {{ "run_for": "40s" }},
@@ -446,7 +447,7 @@ fn errors_during_a_run_have_their_own_exit_codes() {
     assert!(said.contains("no follower of orders-0 runs at this moment"), "{said}");
     assert!(said.contains("x.json:10:"), "{said}");
     assert!(said.contains("at 45000 ms in era 2.8.2, seed 0"), "{said}");
-    // The story is printed up to the failed step, without an audit or a verdict.
+    // The story of the run is printed up to the failed step, without the final audit of records or the run's result.
     let story = String::from_utf8_lossy(&output.stdout);
     assert!(story.contains("── kill broker-2\n") && story.trim_end().contains("EXPIRES"), "{story}");
     assert!(!story.contains("audit") && !story.contains("verdict"), "{story}");
@@ -458,7 +459,7 @@ fn errors_during_a_run_have_their_own_exit_codes() {
         2,
     );
     assert!(said.contains("broker-1 is not running at this moment"), "{said}");
-    // A condition that is never met: the run has failed.
+    // A run fails if it waits for a condition that is never met.
     let output = with(&format!(
         r#"{produce}, {{ "run_until": {{ "replica": {{ "at": "broker-1", "of": "orders-0", "log_end_offset": 7 }}, "within": "2s" }} }}"#
     ));

@@ -1,8 +1,9 @@
-//! Tests every checker in running clusters: against a full recomputation of its state, in worlds where no property may
-//! be violated, and in worlds with a planted fault. The `scenarios` test does the first of these in every scenario.
+//! Tests every property checker in running clusters: against a full recomputation of its state, in clusters where no
+//! property may be violated, and in clusters with a specific fault. The `scenarios` test does the recomputation in
+//! every scenario.
 //!
-//! proptest generates the random worlds from fixed seeds, and shrinks a failing world before it is shown.
-//! `TRIAL_WORLDS=200` generates more worlds.
+//! proptest generates the random clusters from fixed seeds, and shrinks a failing case before it is shown.
+//! `TRIAL_WORLDS=200` generates more clusters.
 
 use crate::checker_worlds::planted::{self, Outcome, one_page_cache_is_lost};
 use crate::checker_worlds::random::{Faults, check_worlds};

@@ -1,4 +1,5 @@
-//! The built-in clients against Kafka's Java clients, in everything that decides whether a record is written or read.
+//! Compares the simulated clients with Kafka's Java clients in everything that decides whether a record is written or
+//! read.
 //!
 //! Each modelled behaviour has a scenario file in `client_cases/`. Each item that a header in `src/client`,
 //! `src/producer` or `src/consumer` lists as left out has a row in [`LEFT_OUT`] with its effect on records.
@@ -7,21 +8,25 @@ use kafka::config::{self, ConfigKind};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What an omission means for the records of a run.
+/// How a Java client feature that the simulator omits could affect the records of a run.
 enum Effect {
-    /// The omission cannot change whether a record is written or read, for this reason.
+    /// The omitted client feature cannot change whether a record is written or read. The string gives the reason.
     None(&'static str),
-    /// The omission changes only timing, as described. That matters only to a record that is close to a timeout.
+    /// The omitted client feature changes only timing, as the string describes. That matters only to a record that is
+    /// close to a timeout.
     Timing(&'static str),
-    /// The omission matters only if this setting is given, and Trial warns that the setting is not modelled.
+    /// The omitted client feature matters only if this setting is given, and Trial warns that the setting is not
+    /// modelled.
     Setting(ConfigKind, &'static str),
-    /// The omission matters only in a situation that no scenario can describe.
+    /// The omitted client feature matters only in a situation that no scenario file can describe.
     Unreachable(&'static str),
-    /// The omission can change whether or when records are read. `docs/fidelity.md` says so, in these words.
+    /// The omitted client feature can change whether or when records are read. The string quotes `docs/fidelity.md` on
+    /// that.
     Documented(&'static str),
 }
 
-/// The file below `src/`, words from one sentence of its "Left out" paragraph, and the effect.
+/// The Java client features that the simulator omits. Each entry has a file below `src/`, words from one sentence of
+/// that file's "Left out" paragraph, and the effect on records.
 const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ("client/mod.rs", "throttling", Effect::Unreachable("brokers have no quotas")),
     ("client/mod.rs", "ApiVersions", Effect::Timing("one round trip per connection")),

@@ -111,7 +111,8 @@ fn never(span: Option<Micros>) -> String {
     span.unwrap_or(Micros(u64::MAX)).written()
 }
 
-/// Asserts that each field equals Kafka's default for its setting, if the release has that setting. Returns the names.
+/// Asserts that each config field equals Kafka's default for its setting, if the release has that setting. Returns the
+/// names of the settings.
 macro_rules! fields {
     ($kind:expr, $version:expr; $($name:literal => $written:expr,)*) => {{
         let checked = [$($name,)*];
@@ -203,8 +204,8 @@ fn every_config_field_has_kafkas_default() {
             "producer.id.expiration.ms" => broker.transactions.producer_expiration.written(),
             "log.message.timestamp.after.max.ms" => never(broker.topic_defaults.timestamp_after_max),
         };
-        // These settings have no default of their own: they fall back to another setting, or are specific to one
-        // broker.
+        // These settings are not compared with a default, because they fall back to another setting or are specific to
+        // one broker.
         let others = ["broker.id", "log.roll.ms", "log.flush.interval.ms"];
         // Quorum timeouts that are not configured keep the values in `QuorumConfig`.
         let quorum = QuorumConfig::new(Vec::new());
@@ -321,7 +322,7 @@ fn policy(cleanup: CleanupPolicy) -> String {
     "['delete']".to_owned()
 }
 
-/// Asserts that every setting that has an effect is in `checked` or in `others`.
+/// Asserts that every setting that the simulator models is listed in `checked` or in `others`.
 fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
     for definition in Definition::all(kind).iter().filter(|known| has_an_effect(kind, known.name)) {
         let name = definition.name;
@@ -331,7 +332,8 @@ fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
 
 #[test]
 fn a_release_without_a_table_has_the_settings_of_its_release_line() {
-    // The tables cover the settings that patch releases add: from 4.0.1 on, nearly every patch release has a table.
+    // Settings added in patch releases are covered, because from 4.0.1 on nearly every patch release has its own table
+    // of settings in the test vectors.
     for release in RELEASES.iter().filter(|release| !VERSIONS.contains(&release.to_string().as_str())) {
         let line = era(&release.line());
         for kind in ConfigKind::ALL {
@@ -355,7 +357,7 @@ fn a_producer_derives_the_same_effective_settings_as_kafkas() {
             .iter()
             .map(|(name, value)| (name.clone(), value.as_str().expect("the value is text").to_owned()))
             .collect();
-        // Cases with a transactional id are not compared.
+        // Skips the producer configurations that have a `transactional.id`.
         if given.iter().any(|(name, _)| name == "transactional.id") {
             continue;
         }
@@ -366,7 +368,8 @@ fn a_producer_derives_the_same_effective_settings_as_kafkas() {
                 .find(|effect| covers(effect["versions"].as_str().expect("versions"), version) == Some(true))
                 .expect("an effect for every version");
             let era = era(version);
-            // Old clients ignore unknown settings, but Trial rejects them, so they are left out.
+            // Removes the settings that the release does not have: old Java clients ignore them, but Trial rejects
+            // them.
             let given: Vec<_> = given
                 .iter()
                 .filter(|(name, _)| default_of(ConfigKind::Producer, &era, name).is_some())

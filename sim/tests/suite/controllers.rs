@@ -5,10 +5,10 @@ use trial::scenario::run::run;
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// A description, the releases, the cluster's fields other than its brokers, and the steps.
+/// A controller test case: a description, the releases, the cluster's fields other than its brokers, and the steps.
 type Situation = (&'static str, &'static [&'static str], &'static str, &'static str);
 
-/// Cases with three brokers and a KRaft controller quorum.
+/// Controller test cases for a cluster with three brokers and a KRaft quorum.
 const OF_A_QUORUM: &[Situation] = &[
     (
         "a leader that removed itself from the voters does not count itself, and resigns without the other voters",
@@ -61,7 +61,7 @@ const OF_A_QUORUM: &[Situation] = &[
 
 const ONE_TOPIC: &str = r#""topics": { "orders": { "assignment": [[0]] } }"#;
 
-/// Cases with a single broker and ZooKeeper.
+/// Controller test cases for a cluster with a single broker and ZooKeeper.
 const OF_ZOOKEEPER: &[Situation] = &[
     (
         "up to 1.0 a broker becomes controller before it registers, so it sees itself as dead and is elected again",

@@ -118,7 +118,7 @@ fn a_world_is_send_sync_and_clone() {
 
 #[test]
 fn a_fixed_run_has_its_recorded_hash() {
-    // This hash depends on the encoding of events, on latencies and on costs, but never on the machine, the build or
-    // the host.
+    // The run hash depends on the encoding of events, on latencies and on simulated CPU costs, but never on the
+    // machine, the build or a madsim host.
     assert_eq!(run(&mut workload(11), 3, |_, _| ()), (643, 8842478917524565619));
 }

@@ -53,7 +53,7 @@ const LOOKS_EVERY: u64 = 5;
 struct ModelFile {
     live: Vec<u8>,
     durable: Vec<u8>,
-    /// The time since which `live` and `durable` differ.
+    /// The time since which the file's current contents (`live`) have differed from its durable contents.
     dirty_since: Option<u64>,
     /// The journal operation number of the file's last truncation.
     truncated: usize,
@@ -64,7 +64,7 @@ struct ModelFile {
 enum Operation {
     /// The complete mapping of names to files after a change.
     Names(BTreeMap<String, usize>),
-    /// A truncation: the file and its new length.
+    /// The truncation of a file: the file's index and its new length.
     Cut(usize, usize),
 }
 
@@ -193,7 +193,7 @@ fn bytes(seed: usize, length: usize) -> Vec<u8> {
     (0..length).map(|index| (seed * 31 + index * 7) as u8).collect()
 }
 
-/// Applies `acts` to both the disk and the model, and compares them after each act.
+/// Applies file operations to both the simulated disk and the reference model, and compares the two after each one.
 fn play(acts: &[Act], strict: bool) {
     let journal = if strict { Journal::Strict } else { Journal::InOrder };
     let mut disk = SimDisk::of(DiskSpec { journal, ..DiskSpec::default() });
@@ -351,7 +351,7 @@ proptest! {
         prop_assert!(whole.starts_with(&left));
         prop_assert!(left.len() >= least);
         if cut {
-            // Truncated data comes back only if flushing a directory does not commit the truncation.
+            // Truncated data reappears after a power loss only if flushing a directory does not commit the truncation.
             prop_assert!(left.len() == least || strict && left.len() == flushed * 10);
         }
     }

@@ -55,7 +55,7 @@ fn a_node_writes_the_same_files_as_kafka() {
         expected.retain(|name| !name.ends_with(".snapshot"));
         assert_eq!(names(&own), expected, "{node}");
         assert_eq!(read(&own.join("partition.metadata")), read(&real.join("partition.metadata")), "{node}");
-        // Only the keys are compared, because the ids and the date differ.
+        // Only the files' property keys are compared, because the ids and the date differ from Kafka's.
         let keys = |path: &Path| -> Vec<String> {
             let text = String::from_utf8(read(path)).expect("text");
             let lines = text.lines().filter(|line| !line.starts_with('#'));

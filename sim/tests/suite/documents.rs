@@ -122,8 +122,8 @@ fn every_file_that_is_named_exists() {
     assert_none(missing.into_iter().collect(), "files that do not exist");
 }
 
-/// The comment `<!-- Cut from snapshots/x.snap -->` marks an excerpt of a story. Each line of the code block after it
-/// must be in that snapshot.
+/// In the documentation, the comment `<!-- Cut from snapshots/x.snap -->` marks an excerpt of a run's printed story.
+/// Each line of the code block after the comment must be in that snapshot.
 #[test]
 fn every_story_excerpt_matches_its_snapshot() {
     let mut outdated = Vec::new();

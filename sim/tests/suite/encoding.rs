@@ -47,7 +47,7 @@ fn all_differ<T: Debug>(messages: &[T], encode: impl Fn(&mut RunningHash, &T)) {
     }
 }
 
-/// Returns the message, followed by one copy for each given field change.
+/// Returns a list of the Kafka message and one modified copy for each given field change.
 macro_rules! variations {
     ($message:expr, $($field:ident $([$index:literal])? $(. $rest:tt)* = $value:expr),* $(,)?) => {{
         let message = $message;

@@ -5,9 +5,10 @@ use crate::vectors::{VERSIONS, at, covers};
 use kafka::era::Era;
 use kafka::error::KafkaError;
 
-/// The errors that old releases classified differently, with those releases. `KafkaError` uses the newer classification
-/// in all releases. No simulated broker returns the first error to such an old client, the second is handled by the
-/// idempotence code, and producers retried after the third even before it was marked retriable.
+/// The errors that old Kafka releases classified differently, each with those releases. `KafkaError` uses the newer
+/// classification in all releases, which is harmless: no simulated broker returns the first error to such an old
+/// client, the idempotence code handles the second, and producers retried after the third even before it was marked
+/// retriable.
 const CLASSIFIED_DIFFERENTLY: [(KafkaError, &str); 3] = [
     (KafkaError::ReplicaNotAvailable, "0.10.2.2-2.5.1"),
     (KafkaError::DuplicateSequenceNumber, "0.11.0.3"),

@@ -1,5 +1,6 @@
-//! Tests `trial explore`. Plans are generated identically on every machine, are valid in every release, and stay within
-//! their fault budget. A failing trial replays to the same hash, and a general profile finds a known bug.
+//! Tests `trial explore`. Random fault plans are generated identically on every machine, are valid in every release,
+//! and stay within their fault budget. A failing trial replays to the same hash, and a general-purpose profile finds a
+//! known bug.
 
 use kafka::era::Era;
 use proptest::prelude::*;
@@ -22,7 +23,7 @@ use trial::scenario::step::{Fault, Step};
 use trial::scenario::validate::{Ready, validate};
 use trial::scenario::write::write;
 
-/// A sample of releases that covers most rule changes.
+/// A sample of Kafka releases that covers most changes in release-dependent behaviour.
 const ERAS: [&str; 16] = [
     "0.10.2", "0.11.0", "1.0", "1.1", "2.0.0", "2.0.1", "2.1", "2.2", "2.4", "2.6.0", "2.7", "2.8.0",
     "2.8.1", "3.0.0", "3.5", "3.9",
@@ -40,7 +41,7 @@ fn question(era: &str, profile: Profile) -> Question {
     }
 }
 
-/// Returns the profiles that every release supports.
+/// Returns the exploration profiles that work in every Kafka release, which is all except the KRaft quorum profile.
 fn with_zookeeper() -> impl Iterator<Item = Profile> {
     Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum)
 }
@@ -79,7 +80,7 @@ proptest! {
     }
 }
 
-/// Returns the start time of each step, and the time at which the last step ends.
+/// Returns the start time of each scenario step, and the time at which the last step ends.
 fn moments(steps: &[Step]) -> (Vec<u64>, u64) {
     let mut now = 0;
     let mut moments = Vec::new();
@@ -92,7 +93,7 @@ fn moments(steps: &[Step]) -> (Vec<u64>, u64) {
     (moments, now)
 }
 
-/// Whether any step matches `is`, including the steps inside triggers.
+/// Whether any scenario step satisfies the predicate `is`, including the steps nested in triggers.
 fn has_step(steps: &[Step], is: &dyn Fn(&Step) -> bool) -> bool {
     steps.iter().any(|step| is(step) || matches!(step, Step::When(when) if has_step(&when.steps, is)))
 }
@@ -160,8 +161,9 @@ fn the_durability_profile_has_plans_with_and_without_damaged_machines() {
 
 #[test]
 fn generated_plans_have_their_recorded_hashes() {
-    // These hashes change when plan generation changes. The earlier generator must then be kept for replay lines that
-    // were already printed: see `plan_of_its_time`. The first replay lines had no phases.
+    // These hashes change when the generator of random fault plans changes. The earlier generator must then be kept, so
+    // that replay lines that were already printed still work: see `plan_of_its_time`. The earliest replay lines used
+    // fixed timer phases.
     let hash = |profile, seed| {
         let era = Era::parse("2.8.1").expect("a release");
         let drawn = plan::draw(&era, &[], profile, seed).scenario;
@@ -207,7 +209,8 @@ fn the_replay_line_in_the_manual_still_fails() {
 #[test]
 fn rare_failures_of_the_newest_release_have_their_causes() {
     let question = question("4.4.0", Profile::Everything);
-    // Near the last seed, a controller continues to read a metadata log whose batches end at different offsets.
+    // In the failure of seed 10742, a controller continues to read a metadata log whose batches end at different
+    // offsets.
     for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
         let failure = question.attributed_trial(seed).failure.expect("the run fails");
         let causes = format!("{:?}", failure.attribution.expect("an attribution was requested"));
@@ -278,7 +281,7 @@ fn every_fault_kind_of_a_profile_is_generated() {
         let question = question(era, profile);
         let wanted: BTreeSet<_> = question.kinds().into_iter().collect();
         let mut drawn = BTreeSet::new();
-        // The rarest kinds may need many seeds.
+        // Many seeds may be needed before the rarest kinds of fault are generated.
         for seed in 0..1_500 {
             drawn.extend(question.plan(seed).0.kinds);
             if seed > 100 && drawn == wanted {
@@ -291,7 +294,7 @@ fn every_fault_kind_of_a_profile_is_generated() {
 
 #[test]
 fn plans_from_before_controller_faults_can_still_be_generated() {
-    // A replay line that `trial explore` printed before it generated faults for controllers.
+    // This replay line must still work, although it predates the generation of controller faults in `trial explore`.
     let line = "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d";
     let asked = line::read(&[line.to_owned()]).expect("a valid replay line");
     let drawn = asked.plan_of_its_time().0;
@@ -335,7 +338,7 @@ fn every_liveness_property_exists() {
     }
 }
 
-/// Returns the seed and the attribution of each failing trial.
+/// Returns the seed of each failing trial, and the known bug or release rule to which its failure is attributed.
 fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, String)> {
     let outcomes = seeds.map(|seed| question.attributed_trial(seed));
     let failing = outcomes.filter_map(|outcome| Some((outcome.seed, outcome.failure?)));
@@ -346,7 +349,7 @@ fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, Str
 
 #[test]
 fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
-    // The attribution must name KAFKA-13141.
+    // The failures in 2.8.0 must be attributed to KAFKA-13141.
     let question = question("2.8.0", Profile::Elections);
     let seeds = (0..600).filter(|seed| question.trial(*seed).fails_by.contains(&"weak-isr")).take(3);
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
@@ -354,7 +357,7 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
         all.len() == 3 && all.iter().all(|(_, text)| text.contains("KAFKA-13141 (diverging-fetch)")),
         "{all:?}"
     );
-    // An attribution does not depend on the trials that ran before it.
+    // The cause to which a failure is attributed does not depend on the trials that ran before it.
     for (seed, text) in all.iter().rev() {
         assert_eq!(attributed(&question, *seed..seed + 1), [(*seed, text.clone())]);
     }
@@ -390,7 +393,7 @@ fn a_bug_that_no_release_fixes_is_attributed_by_its_counterfactual() {
     let seeds = (0..300).filter(|seed| question.trial(*seed).fails_by.contains(&"acked-durable")).take(2);
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
     assert!(all.len() == 2 && all.iter().all(|(_, text)| text.ends_with("KIP-966 (page-cache)")), "{all:?}");
-    // A user's test does not fail on such a known bug, unless it calls `fail_on_known_flaws`.
+    // A user's test does not fail because of a known Kafka bug, unless the test calls `fail_on_known_flaws`.
     let (seed, _) = all[0];
     assert!(question.judged_trial(seed).is_only_known());
     let check = trial::explore("durability").era("3.9").from_seed(seed).trials(1).shrink(0);
@@ -491,7 +494,7 @@ fn no_failing_trial_is_lost_and_no_file_is_overwritten() {
     assert_eq!(lines[0]["seed"], seed);
     assert_eq!(lines[1]["kinds"][0]["first_seed"], seed);
 
-    // The report is about the requested property, although another property was violated earlier.
+    // The failure report is about the property given with `--property`, although another property was violated earlier.
     let (_, said, _) = explore(&[&one[..], &["--property", asked]].concat(), &found);
     let line = said.lines().find(|line| line.starts_with("trial replay")).expect("a line");
     assert!(line.contains(&format!(" property={asked} ")), "{line}");
@@ -509,7 +512,7 @@ fn no_failing_trial_is_lost_and_no_file_is_overwritten() {
             command.arg("replay").args(arguments).env("NO_COLOR", "1").output().expect("the run starts");
         String::from_utf8(output.stdout).expect("the bytes are UTF-8")
     };
-    // The story ends at the violation of its property. The list of all violations follows the story.
+    // The printed story ends where the requested property is violated. The list of all violations follows the story.
     let tells = |said: &str, property: &str| {
         let lists = [first, asked].map(|property| said.find(&format!("\n{property} at ")));
         let story = &said[..lists.into_iter().flatten().min().unwrap_or(said.len())];
@@ -549,7 +552,7 @@ fn an_interrupted_search_reports_the_interruption() {
     let mut stdout = std::io::BufReader::new(search.stdout.take().expect("the output is piped"));
     let mut said = String::new();
     stdout.read_line(&mut said).expect("the search prints its first line");
-    // Some tools signal both the process and its group. The two signals count as one interruption.
+    // Some tools signal both the process and its group. `trial explore` must count the two signals as one interruption.
     for _ in 0..2 {
         let kill = Command::new("kill")
             .args(["-INT", &search.id().to_string()])

@@ -1,13 +1,14 @@
-//! Ordinary use that the checkers must not report: `transform` with slow work, a static member in a new process, and
-//! operator commands for which random plans have caused false alarms.
+//! Tests correct behaviour that the checkers must not report as a violation: a consume-transform-produce loop
+//! (`transform`) with slow processing, a static member in a new process, and operator commands that have caused false
+//! alarms in random fault plans.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// Runs a scenario in each release of its verdicts, and returns the violated properties. Panics if a step or an
-/// expectation fails.
+/// Runs a scenario in each release listed in its `verdicts`, and returns the violated properties. Panics if a step or
+/// an expectation fails.
 fn violations(text: &str) -> Vec<String> {
     let parsed = parse(Source::of("case.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
     let ready = validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
@@ -20,8 +21,8 @@ fn violations(text: &str) -> Vec<String> {
     violated
 }
 
-/// A `transform` of three records, with these options of its consumer and this transaction timeout. `consumer-1` reads
-/// the results.
+/// Returns a scenario in which a consume-transform-produce loop processes three records, with the given consumer
+/// options and transaction timeout. `consumer-1` reads the results.
 fn transform(consumer: &str, timeout: u32, steps: &str) -> String {
     format!(
         r#"{{ "title": "A transform", "cluster": {{ "brokers": 3,
@@ -51,7 +52,7 @@ fn a_transform_commits_after_its_work() {
         (r#""processing": "3s""#, 9),
         (r#""processing": "3s", "once_per_key": true"#, 9),
         (r#""processing": "3s", "threads": 2"#, 6),
-        // The thread that polls is free, so the member stays in its group.
+        // A worker thread processes the records, so the consumer keeps polling and stays in its group.
         (r#""processing": "3s", "threads": 1, "pauses": true, "max.poll.interval.ms": 4000"#, 9),
     ] {
         let steps = format!(

@@ -1,5 +1,5 @@
-//! Tests format numbers, the migration of older files, alternative spellings, and `replay` of a plan that no longer
-//! fails.
+//! Tests the format versions of scenario files, the migration of older files, alternative spellings, and `trial replay`
+//! of a random fault plan that no longer fails.
 
 use serde_json::Value;
 use std::path::Path;
@@ -33,9 +33,9 @@ fn error(text: &str) -> String {
     read_text(Source::of("x.json", text), None, &[], &[]).expect_err("the file is rejected").to_string()
 }
 
-/// A scenario in which the response to a produce request is dropped, and the producer retries without idempotence. In
-/// format 2 the producer retries at once. In format 1 it waits for `request.timeout.ms`, so `m1` is not acknowledged
-/// after one second.
+/// Returns a scenario in which the response to a produce request is dropped, and the producer retries without
+/// idempotence. In scenario file format 2 the producer retries at once. In format 1 it waits for `request.timeout.ms`,
+/// so record `m1` is not acknowledged after one second.
 fn lost_answer(format: &str, release: &str, after_one_second: &str) -> String {
     format!(
         r#"{{ {format} "title": "t",
@@ -72,7 +72,7 @@ fn the_format_decides_what_drop_means() {
             let result = run(&ready, first_era(&ready), 0, false).expect("the run starts");
             assert_eq!(result.unmet.is_none(), passes, "{text}");
             assert_eq!(ready.warnings().len(), usize::from(is_migrated), "{text}");
-            // Writing the scenario gives format 2 with the same meaning.
+            // The scenario is always written back in file format 2, and keeps its meaning.
             let written = write(ready.scenario());
             assert!(written.starts_with("{\n  \"format\": 2,\n"), "{written}");
             assert_eq!(&scenario(&written), ready.scenario());

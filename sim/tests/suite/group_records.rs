@@ -56,7 +56,8 @@ fn a_real_coordinators_records_round_trip() {
                     read.offset.0,
                     read.leader_epoch.map(|e| e.0)
                 ]));
-                // Version 4 is newer than any that the simulator writes. Its other fields are those of version 3.
+                // The simulator does not write version 4 of the offset commit value, so the fields are checked in
+                // version 3.
                 let older = OffsetAndMetadata::read(&read.write_version(3)).expect("a committed offset");
                 assert_eq!(older, read);
             }
@@ -91,7 +92,7 @@ fn samples(api: &str) -> Vec<Value> {
     found
 }
 
-/// Returns a release that writes this version of the consumer protocol (0, 1 or 3).
+/// Returns a Kafka release that writes this version of the consumer protocol (0, 1 or 3).
 fn era_of(version: i64) -> Option<Era> {
     let release = match version {
         0 => "2.3.1",
@@ -124,7 +125,7 @@ fn subscriptions_are_encoded_as_in_kafka() {
         assert_eq!(json!(topics), told["topics"]);
         assert_eq!(read.user_data.is_some(), told["userData"].is_string(), "{sample}");
         assert_eq!(read.owned, partitions(&told["ownedPartitions"]));
-        // A negative generation means that there is no generation.
+        // In the test vector, a negative `generationId` means that the member has no generation.
         let generation = told["generationId"].as_i64().filter(|generation| *generation >= 0);
         assert_eq!(read.generation.map(i64::from), generation);
         assert_eq!(read.rack.as_deref(), told["rackId"].as_str());

@@ -124,12 +124,12 @@ fn idle_iterations_of_a_busy_loop_are_merged_up_to_the_next_event() {
     assert!((4_990_000..=5_010_000).contains(&taken), "the node must use all of its CPU time: {taken}");
     let counted = world.events() - events;
     assert!((4_000..6_000).contains(&counted), "about one event per millisecond: {counted}");
-    // A command interrupts the loop after the current iteration, which takes 10 µs.
+    // A command interrupts the node's busy loop after the current iteration, which takes 10 µs.
     let asked = world.now().0 + 123;
     told_at(&mut world, asked, 1, "draw");
     pass(&mut world, 10_000);
     assert_eq!(probe(&world, 1).drawn.len(), 1);
-    // The loop ends by itself at its end time, at most a millisecond late.
+    // The node's busy loop stops by itself at the requested time, at most a millisecond late.
     pass(&mut world, 10_000_000 - at);
     let (wakes, events) = (probe(&world, 1).wakes, world.events());
     pass(&mut world, 5_000_000);
@@ -264,7 +264,8 @@ fn every_event_is_counted_once_and_numbered_in_order() {
     while let Some(event) = world.step(Time(50_000)) {
         numbers.push(event.0);
     }
-    // Three starts, the command, SYN, connected, the command, request, response.
+    // The nine events are three node starts, the connect command, the SYN, the completed connection, the send command,
+    // the request and the response.
     assert_eq!(numbers, (0..9).collect::<Vec<_>>());
     assert_eq!((world.events(), world.now()), (9, Time(50_000)));
 }

@@ -1,4 +1,5 @@
-//! Tests Trial as a library in a user's tests: what a check reports, which files it writes, and which input it rejects.
+//! Tests Trial as a library in a user's tests: what a check (such as `trial::explore`) reports, which files it writes,
+//! and which input it rejects.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +11,8 @@ fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name)
 }
 
-/// Returns a check of a release in which some trials fail, with a small shrinking budget.
+/// Returns an exploration of an old Kafka release in which some trials fail, with a small budget for shrinking
+/// failures.
 fn old() -> ExploreCheck {
     trial::explore("elections").era("0.10.2").property("candidate-completeness").shrink(30)
 }
@@ -89,7 +91,7 @@ fn bad_input_is_one_error_with_the_callers_location() {
     }
 }
 
-/// Run by `environment_variables_select_the_seeds` in a separate process, with the environment variables set.
+/// `environment_variables_select_the_seeds` runs this test in a separate process, with the seed variables set.
 #[test]
 #[ignore = "run by another test"]
 fn in_an_environment() {
@@ -145,7 +147,7 @@ fn a_check_with_other_settings_still_fails_on_an_unmet_condition() {
     assert!(failed.to_string().contains("m1"), "{failed}");
 }
 
-/// The import paths of the first release. They must still resolve, wherever the items have moved.
+/// The import paths of Trial's first release. They must still resolve, even if the items have moved.
 #[expect(unused_imports, reason = "the test only checks that these paths resolve")]
 mod first_release_paths {
     use kafka::broker::control::Control;
@@ -163,7 +165,7 @@ mod first_release_paths {
     use trial::trace::recorder::{Entry, Line};
 }
 
-/// Programs that were written against an earlier layout still compile.
+/// Programs that were written against an earlier module layout of the crates still compile.
 #[test]
 fn moved_items_keep_their_old_paths() {
     use trial::checkers::{Handed, LifeEvent, Observed};

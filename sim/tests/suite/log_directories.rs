@@ -20,7 +20,7 @@ fn partition(case: &str) -> TopicPartition {
     TopicPartition::new(case, 0)
 }
 
-/// A disk that holds one recorded directory.
+/// Returns a simulated disk that holds a copy of one log directory that real Kafka wrote.
 fn with_recorded(set: &str, case: &str) -> SimDisk {
     let mut disk = disk();
     disk.create_directory(&format!("{LOG_DIRECTORY}/{case}-0")).expect("no fault");
@@ -163,8 +163,8 @@ fn records_match_the_facts_file() {
     assert!(compared > 300, "{compared}");
 }
 
-/// Whether `bytes` match a value of the facts file: null, `{"utf8": text}`, `{"hex": digits}`, or plain text. For a
-/// long value, the facts file has only its length, hash and first characters.
+/// Whether `bytes` match a value in the JSON description of a real log directory: null, `{"utf8": text}`, `{"hex":
+/// digits}`, or plain text. For a long value, the description has only its length, hash and first characters.
 fn same(value: &Value, bytes: Option<&[u8]>) -> bool {
     let (text, is_hex) = match (value.get("utf8"), value.get("hex")) {
         (Some(text), _) => (text, false),
@@ -182,7 +182,8 @@ fn same(value: &Value, bytes: Option<&[u8]>) -> bool {
     }
 }
 
-/// Returns the bytes that were produced. A long value is 800 numbered lines, starting at the number in its `head`.
+/// Returns the bytes that were produced to the real cluster, given their JSON description. A long value is 800 numbered
+/// lines, starting at the number in its `head`.
 fn given(value: &Value) -> Option<Bytes> {
     let text = match (value, value["hex"].as_str(), value["head"].as_str()) {
         (Value::Null, ..) => return None,
@@ -200,7 +201,7 @@ fn given(value: &Value) -> Option<Bytes> {
     Some(bytes)
 }
 
-/// Returns the batches that were produced, rebuilt from their records.
+/// Returns the batches that were produced to the real cluster, rebuilt from the JSON description of their records.
 fn produced(facts: &Value) -> Vec<RecordBatch> {
     let steps = facts["steps"].as_array().expect("steps");
     let produced = steps.iter().filter_map(|step| step["produce"].as_array());
@@ -222,7 +223,8 @@ fn produced(facts: &Value) -> Vec<RecordBatch> {
         .collect()
 }
 
-/// Sets the recorded producer id, epoch and base sequence, which are all that an idempotent producer adds to a batch.
+/// Copies the producer id, epoch and base sequence of a real batch to `batch`. They are all that an idempotent producer
+/// adds to a batch.
 fn with_producer(batch: RecordBatch, recorded: &Value) -> RecordBatch {
     let mut header = batch.header;
     header.producer_id = number(&recorded["producerId"]);
@@ -231,7 +233,7 @@ fn with_producer(batch: RecordBatch, recorded: &Value) -> RecordBatch {
     records::seal(header, batch.records)
 }
 
-/// The recorded cluster's settings for a topic.
+/// Returns the settings that the topic had in the real cluster that wrote the log directory.
 fn settings(facts: &Value) -> TopicConfig {
     let mut config = config();
     let set = |name: &str| {
@@ -250,7 +252,8 @@ fn settings(facts: &Value) -> TopicConfig {
     config
 }
 
-/// Repeats what the recorded cluster did, and asserts that the files are equal. Every batch is appended. Then the
+/// Repeats the real broker's operations on a simulated log, and asserts that the files are equal. Every batch is
+/// appended. Then the
 /// broker is shut down cleanly, started, killed, started and shut down cleanly again; in `leader-epochs`, batches are
 /// appended between these restarts. Records are deleted from the start of the log if the recorded cluster deleted them.
 fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
@@ -333,7 +336,8 @@ fn has_snapshot(case: &str, name: &str, bytes: &[u8], disk: &SimDisk) -> bool {
     true
 }
 
-/// Restarts the log in a new leader epoch. Epoch 2 follows a clean shutdown, and epoch 4 follows a kill.
+/// Reopens the log in a new leader epoch, as after a broker restart. Epoch 2 follows a clean shutdown, and epoch 4
+/// follows a kill.
 fn next_life(
     case: &str,
     mut log: PartitionLog,
@@ -354,7 +358,8 @@ fn next_life(
     log
 }
 
-/// The uncompressed cases of a non-idempotent producer. Their batches are rebuilt from the records.
+/// The real log directories with uncompressed batches from a non-idempotent producer. The tests rebuild these batches
+/// from their records.
 const PLAIN: [&str; 8] = [
     "codec-none",
     "sparse-index",
@@ -366,8 +371,8 @@ const PLAIN: [&str; 8] = [
     "delete-records",
 ];
 
-/// The cases that are compressed (by the client or the broker), idempotent or transactional. Their batches are appended
-/// as the broker received them.
+/// The real log directories whose batches are compressed (by the client or the broker), idempotent or transactional.
+/// The tests append these batches as the broker received them.
 const OPAQUE: [&str; 8] = [
     "codec-gzip",
     "codec-lz4",
@@ -379,7 +384,7 @@ const OPAQUE: [&str; 8] = [
     "transactions",
 ];
 
-/// The cases that the log cleaner, a coordinator or a KRaft controller wrote. These tests only read them.
+/// The real log directories that the log cleaner, a coordinator or a KRaft controller wrote. The tests only read them.
 const READ_ONLY: [&str; 6] = [
     "compacted",
     "compacted-idempotent-gzip",
@@ -395,7 +400,7 @@ fn the_same_appends_give_the_same_files() {
     all.sort_unstable();
     assert_eq!(all, cases("log-dir"), "every recorded directory is in one of the lists");
     let plain = PLAIN.map(|case| relive(case, produced(&facts("log-dir", case))));
-    // These batches are appended as the broker received them.
+    // The compressed, idempotent and transactional batches are appended as the real broker received them.
     let opaque = OPAQUE.map(|case| relive(case, arrived(case)));
 
     let logs = [plain, opaque].concat();
@@ -487,7 +492,8 @@ fn checkpoints_of_a_log_directory_have_the_same_lines() {
             LogManager::open(LOG_DIRECTORY, BrokerId(1), &era("2.0"), &config(), &mut disk, Time::ZERO);
         match broker {
             Some(_) => assert!(opened.is_ok_and(|opened| !opened.clean)),
-            // A KRaft broker's directory: version 1, `node.id`.
+            // Opening a KRaft broker's directory fails: its `meta.properties` has version 1, with `node.id` and no
+            // `broker.id`.
             None => assert!(matches!(opened, Err(OpenError::InconsistentBrokerId { found: None }))),
         }
     }
@@ -613,7 +619,8 @@ fn sent_in_v1(case: &str, facts: &Value) -> Vec<RecordSet> {
     entries.into_iter().zip(records).map(as_sent).collect()
 }
 
-/// Fills every topic on a 0.10.2.2 broker and shuts it down cleanly. All files must equal the recorded files.
+/// Writes the records of every topic to a simulated 0.10.2.2 broker and shuts it down cleanly. All files must equal
+/// those that real Kafka wrote.
 #[test]
 fn the_same_appends_give_the_same_files_in_0_10_2() {
     let mut disk = SimDisk::new();
@@ -671,7 +678,7 @@ fn the_same_appends_give_the_same_files_in_0_10_2() {
     assert_eq!(unset, [(false, false), (true, true)]);
 }
 
-/// Returns a checkpoint's lines: the version and the count, then the entries in sorted order.
+/// Returns the lines of a checkpoint file: the version and the count, then the entries in sorted order.
 fn sorted_lines(bytes: &[u8]) -> Vec<String> {
     let text = String::from_utf8(bytes.to_vec()).expect("text");
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();

@@ -25,7 +25,8 @@ fn text(disk: &SimDisk, name: &str) -> Option<String> {
     Some(String::from_utf8(bytes.to_vec()).expect("text"))
 }
 
-/// Runs a first incarnation: it creates two logs, flushes all of one and half of the other, and writes the checkpoints.
+/// Simulates a broker's first run: creates two logs, flushes all of one and half of the other, and writes the
+/// checkpoints.
 fn first_life(release: &str, disk: &mut SimDisk) -> (LogManager, Vec<PartitionLog>) {
     let mut manager = open(release, disk).expect("a new disk").manager;
     let mut logs = Vec::new();
@@ -100,7 +101,7 @@ fn a_power_failure_loses_unflushed_data() {
         assert!(
             opened.logs.iter().all(|(_, log, report)| log.end_offset() == Offset(3) && report.cut_bytes == 0)
         );
-        // The rename of the last checkpoint is made durable only since 3.0.
+        // Kafka makes the rename of the latest checkpoint file durable only since 3.0, so older releases lose the file.
         let known = opened.high_watermarks.len();
         assert_eq!(known, if release == "3.9.1" { 2 } else { 0 }, "{release}");
     }
@@ -169,7 +170,7 @@ fn a_deleted_partition_is_removed_after_a_minute() {
     assert_eq!(manager.next_deletion(), Some(Time(60_000_005)));
     manager.delete_due(Time(60_000_006), &mut disk).expect("no fault");
     assert_eq!(names(&mut disk), [deleted(1), "orders-1".to_owned()]);
-    // The next incarnation completes the deletions that are still pending.
+    // After a restart, the broker completes the deletions that were still pending.
     disk.end_of_life();
     let mut opened = open("2.8.1", &mut disk).expect("the log opens");
     assert_eq!(opened.logs.len(), 1);

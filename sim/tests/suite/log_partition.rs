@@ -1,4 +1,4 @@
-//! Tests one partition's log within one incarnation: append, read, roll, truncate and flush.
+//! Tests one partition's log without a broker restart: append, read, roll, truncate and flush.
 
 use crate::log_support::{append, batch, config, disk, new_log, orders, rules, values};
 use kafka::disk::Disk;
@@ -22,7 +22,7 @@ fn file(disk: &SimDisk, name: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// A log of ten batches with three records each; the epoch rises with every third batch.
+/// Builds a log of ten batches with three records each. The leader epoch increases with every third batch.
 fn ten(disk: &mut SimDisk, release: &str) -> PartitionLog {
     let mut log = new_log(release, &config(), disk);
     for number in 0..10 {
@@ -143,7 +143,8 @@ fn a_read_gives_whole_batches_below_its_limit() {
         let batches = log.read(Offset(from), Offset(limit), bytes, one, disk)?;
         Ok(batches.iter().map(|batch| batch.header.base_offset.0).collect::<Vec<_>>())
     };
-    // Each case: start offset, end limit, max bytes, whether at least one batch is returned, expected base offsets.
+    // Each row describes a read: the start offset, the end limit, the max bytes, whether at least one batch is
+    // returned, and the expected base offsets.
     for (from, limit, bytes, one, expected) in [
         (0, 30, size * 2, false, vec![0, 3]),
         (0, 30, size * 2 - 1, false, vec![0]),
@@ -193,7 +194,7 @@ fn segments_roll_by_record_timestamps_or_by_the_clock() {
         append(&mut log, batch(1, "a", timestamp), 0, &mut disk);
         assert_eq!(log.segments().count(), segments, "{timestamp}");
     }
-    // Without record timestamps, the broker's clock decides when to roll.
+    // Without record timestamps, the broker's clock decides when to roll a new segment.
     let mut log = PartitionLog::create_with(
         "/kafka-logs",
         kafka::ids::TopicPartition::new("plain", 0),
@@ -214,7 +215,7 @@ fn segments_roll_by_record_timestamps_or_by_the_clock() {
 #[test]
 fn a_segment_rolls_when_an_index_is_full() {
     let mut disk = disk();
-    // The time index has room for 3 entries. One is reserved for the roll, so the index is full with two.
+    // The time index has room for 3 entries. One is reserved for the segment roll, so the index is full with two.
     let config = kafka::config::TopicConfig { index_interval_bytes: 0, segment_index_bytes: 36, ..config() };
     let mut log = new_log("2.8.1", &config, &mut disk);
     for number in 0..7 {

@@ -25,7 +25,7 @@ fn open(
     PartitionLog::open(LOG_DIRECTORY, orders(), config, rules("2.8.2"), known, Time::ZERO, disk)
 }
 
-/// A log of `count` batches of two records in small segments with full indexes.
+/// Builds a log of `count` batches of two records each, in small segments with full indexes.
 fn small(count: i64, disk: &mut SimDisk) -> (PartitionLog, TopicConfig) {
     let size = batch(2, "m0", 1000).size();
     let config = TopicConfig { segment_bytes: size * 3, index_interval_bytes: 0, ..config() };
@@ -216,7 +216,7 @@ fn an_undone_truncation_does_not_lose_later_flushed_batches() {
     assert_eq!((report.cut_bytes, report.deleted_segments), (size, 0));
 }
 
-/// An operation on a log.
+/// An operation that the property-based recovery test applies to a partition log.
 #[derive(Clone, Debug)]
 enum Act {
     Append(u8),
@@ -235,8 +235,8 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(act, 1..40)
 }
 
-/// Applies `acts` to a new log. Returns the log, the batches that were flushed and not truncated since, and the
-/// recovery point that a checkpoint would hold.
+/// Applies the operations `acts` to a new log. Returns the log, the batches that were flushed and not truncated since,
+/// and the recovery point that a checkpoint would hold.
 fn live(
     acts: &[Act],
     config: &TopicConfig,
@@ -383,7 +383,7 @@ proptest! {
     }
 }
 
-/// A log of message sets of two records each, as 0.10.2 writes them.
+/// Builds a log of message sets of two records each, as Kafka 0.10.2 writes them.
 fn small_in_v1(count: i64, disk: &mut SimDisk) -> PartitionLog {
     let mut log = new_log("0.10.2.2", &config(), disk);
     for number in 0..count {

@@ -70,7 +70,7 @@ fn seen(
     (log.last_stable_offset(Offset(high_watermark)), open, aborted)
 }
 
-/// The log directories recorded from real Kafka: the release and the case.
+/// The transactional log directories that real Kafka wrote, each identified by its release and its name.
 const RECORDED: [(&str, &str); 6] = [
     ("0.11.0.3", "abort"),
     ("0.11.0.3", "open-transaction-holds-back"),
@@ -92,7 +92,8 @@ fn recorded(release: &str, case: &str) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// Returns every recorded batch as it was sent, with its leader epoch. Markers are rebuilt.
+/// Returns every batch of a real log directory as it was sent to the broker, with its leader epoch. Transaction markers
+/// are rebuilt.
 fn sent(release: &str, case: &str) -> Vec<(LeaderEpoch, RecordBatch)> {
     let partition = TopicPartition::new(case, 0);
     let mut disk = disk();

@@ -1,8 +1,8 @@
-//! All tests of the whole in one program, since each program of its own would link the whole simulator once more. A module each:
-//! `cargo test --workspace --all-features --test suite MODULE`.
+//! The integration tests, as modules of one test binary, because each separate binary would link the whole simulator
+//! again. To run one module: `cargo test --workspace --all-features --test suite MODULE`.
 //!
-//! Beside it are programs of their own: `scenarios` and `recordings`, which make a test of each file, `tracing_seen`, which must be alone
-//! in its process, and `outside`, which CI asks for.
+//! Some tests are separate binaries: `scenarios` and `recordings` generate one test per file, `tracing_seen` needs its
+//! own process, and `outside` is ignored by default and run by CI.
 
 mod alone;
 mod api_keys;

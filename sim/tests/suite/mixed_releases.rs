@@ -1,5 +1,5 @@
 //! Tests clients from before 0.11 with brokers from 0.11 on, and the reverse. Records are converted between message
-//! formats (KIP-98), and the checkers and the story must still identify them.
+//! formats (KIP-98), and the checkers and the printed story must still identify each record.
 
 use trial::scenario::parse::parse;
 use trial::scenario::report::story;
@@ -8,7 +8,8 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::{Ready, validate};
 use trial::trace::Zoom;
 
-/// Sends single and multiple records, starts a consumer in the middle of a batch, and causes a failover.
+/// Scenario steps that send single and multiple records, start a consumer in the middle of a batch, and cause a
+/// failover.
 const STEPS: &str = r#"
     { "produce": { "to": "orders-0", "value": "m1" } },
     { "run_until": { "acked": "m1" } },
@@ -55,7 +56,7 @@ fn ready(brokers: &str, clients: &str, topic: &str) -> Ready {
         .unwrap_or_else(|problem| panic!("{}", problem.render(false)))
 }
 
-/// Runs the scenario, asserts that it completes without a violation, and returns its story.
+/// Runs the scenario, asserts that it completes without a violation, and returns the printed story of the run.
 fn told(brokers: &str, clients: &str, topic: &str) -> String {
     let ready = ready(brokers, clients, topic);
     let result =
@@ -80,12 +81,12 @@ fn clients_of_any_release_work_with_brokers_of_any() {
 
 #[test]
 fn the_story_identifies_converted_records() {
-    // A v2 log has one batch of three records, whichever format its consumers receive.
+    // A log in message format v2 stores the three records as one batch, whichever format its consumers receive.
     let story = told("2.8.2", "0.10.2.2", "");
     for line in ["reads m1@0 from broker-0", "reads m2..m4@0 from broker-0", "consumer-2    reads m2..m4@0"] {
         assert!(story.contains(line), "{line}\n{story}");
     }
-    // A log in v1 has three entries.
+    // A log in message format v1 stores the three records as three entries.
     let story = told("0.10.2.2", "2.8.2", "");
     for line in
         ["appends m2 m3 m4 at offset 1", "reads m2 m3 m4 from broker-0", "consumer-2    reads m3 m4 from"]

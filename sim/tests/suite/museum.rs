@@ -1,6 +1,6 @@
-//! Tests the bug catalogue (`trial museum`). Every listed bug is shown by its scenario and fixed by its rule (the
-//! `scenarios` test checks for missing bugs). A run continues the counts in the results file, and an invalid results
-//! file gets one clear error.
+//! Tests the bug catalogue (`trial museum`). Every listed bug is reproduced by its scenario and fixed by its
+//! release-dependent rule (the `scenarios` test checks for missing bugs). A search adds to the trial counts in the
+//! results file, and an invalid results file gets one clear error.
 
 use crate::pages;
 use kafka::era::{Era, Release};
@@ -51,7 +51,7 @@ fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
     let (line, fails_by) =
         catches.into_iter().next().expect("records that are acknowledged too early are lost");
     assert!(line.to_string().contains("rule=planted=acked-at-once") && !fails_by.is_empty());
-    // Without a planted bug, nothing is found.
+    // Without a deliberately planted bug, no trial fails.
     assert!((0..40).all(|trial| found_by(newest, "none", trial).is_none()));
 }
 
@@ -72,7 +72,8 @@ fn the_museum_page_shows_the_results_file() {
     pages::part("docs/museum.md", "museum", &table, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Returns the number of trials and the processor time of a profile, summed over all releases of its category.
+/// Returns the number of trials and the CPU time of an exploration profile, summed over all releases in a category of
+/// the bug catalogue.
 fn cost(book: &Book, wing: Wing, profile: usize) -> (u64, u64) {
     let profiles = wing.profiles().len() as u64;
     let own = |trials: u64| trials / profiles + u64::from(trials % profiles > profile as u64);
@@ -103,7 +104,7 @@ fn museum(arguments: &[&str], file: &Path) -> Output {
     command.output().expect("the run starts")
 }
 
-/// Returns the text of a results file with all processor times set to zero.
+/// Returns the text of the bug catalogue's results file with all CPU times set to zero.
 fn timeless(file: &Path) -> String {
     let text = std::fs::read_to_string(file).expect("the file was written");
     let mut book = Book::parse(&text).unwrap_or_else(|what| panic!("{what}\n{text}"));
@@ -131,18 +132,18 @@ fn a_continued_run_gives_the_same_results_as_a_single_run() {
     {
         assert!(text.contains(part), "{part}: {text}");
     }
-    // Printing the table does not change the results file.
+    // Printing the table of bugs does not change the results file.
     let before = std::fs::read_to_string(&once).expect("the file exists");
     let output = museum(&["--format", "markdown"], &once);
     assert!(output.status.success() && output.stdout.starts_with(b"| bug |"));
     assert_eq!(std::fs::read_to_string(&once).expect("the file exists"), before);
-    // A different fingerprint makes the counts stale, and the next run restarts them from zero.
+    // If the fingerprint in the results file differs, its trial counts are stale, and the next search counts from zero.
     let book = Book::parse(&before).expect("the text is a results file");
     let stale = before.replace(&book.rungs[0].fingerprint, "0123456789abcdef");
     std::fs::write(&once, stale).expect("the file can be written");
     let output = museum(&[], &once);
     assert!(String::from_utf8_lossy(&output.stdout).contains("* stale"));
-    // Stale counts are not replaced by fewer trials, unless `--anew` is given.
+    // A search with fewer trials does not overwrite stale counts in the results file, unless `--anew` is given.
     let before = std::fs::read_to_string(&once).expect("the file exists");
     let one = ["--trials", "10", "--era", "2.8.0", "--wing", "replication"];
     let output = museum(&one, &once);
@@ -183,7 +184,7 @@ fn an_invalid_results_file_gets_one_error_and_is_not_changed() {
     let file = directory.path().join("museum.json");
     let refused = |arguments: &[&str], file: &Path, said: &str| {
         let output = museum(arguments, file);
-        // Joins the lines of a wrapped error.
+        // Joins the lines of an error message that was wrapped for the terminal.
         let error = String::from_utf8_lossy(&output.stderr).replace('│', " ");
         let error = error.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(output.status.code(), Some(2), "{error}");

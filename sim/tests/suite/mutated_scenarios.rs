@@ -12,7 +12,7 @@ use trial::scenario::run::{Budget, first_era, run_within};
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// Limits the run of a mutated scenario, which may be very long.
+/// Limits the events, simulated time and memory of a mutated scenario, which could otherwise run for very long.
 const BUDGET: Budget =
     Budget { events: 30_000, time: kafka::time::Micros(600_000_000), bytes: Budget::MEMORY };
 
@@ -27,7 +27,7 @@ fn tokens(text: &str) -> Vec<String> {
     token.find_iter(text).map(|found| found.as_str().to_owned()).collect()
 }
 
-/// One change to the list of tokens.
+/// A mutation of a scenario file: one change to its list of JSON tokens.
 #[derive(Clone, Debug)]
 enum Mistake {
     Drop(prop::sample::Index),

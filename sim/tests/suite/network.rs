@@ -1,4 +1,5 @@
-//! Tests the simulated network: message order, opening and closing connections, cuts, message rules and bandwidth.
+//! Tests the simulated network: message order, opening and closing connections, network partitions, rules that drop or
+//! delay messages, and bandwidth.
 
 use crate::probe::*;
 use kafka::ids::NodeId;
@@ -7,7 +8,7 @@ use kafka::time::Micros;
 use trial::world::spec::NetworkSpec;
 use trial::world::{MessageFate, MessageMatch, Side, Survives, World};
 
-/// Nodes 1 and 2, with channel `data` from 1 to 2 open.
+/// Returns a simulation in which node 1 has an open connection (channel `data`) to node 2.
 fn connected(seed: u64) -> World {
     let mut world = world(3, seed);
     tell(&mut world, 1, "connect 2 data");
@@ -293,7 +294,7 @@ fn a_cut_may_have_one_direction() {
     order(&mut world, 1, "send 2 data a");
     pass(&mut world, 100_000);
     assert_eq!((log(&world, 2), log(&world, 1).len()), (vec!["request a from 1"], 1));
-    // The client closes the connection, so the response that the cut holds back is discarded.
+    // The client closes the connection, so the response that the network partition delays is discarded.
     order(&mut world, 1, "close 2 data");
     world.heal(NodeId(2), NodeId(1));
     pass(&mut world, 100_000);

@@ -68,7 +68,7 @@ const WRITERS: [(&str, &str); 5] = [
 
 #[test]
 fn output_follows_a_link() {
-    // `museum` is slow, and has no separate code for links.
+    // Skips `trial museum`, which is slow and handles symbolic links with the same code as the other commands.
     for (call, starts) in WRITERS.into_iter().filter(|(call, _)| !call.starts_with("museum")) {
         let folder = tempfile::tempdir().expect("a folder");
         let at = |name: &str| folder.path().join(name);
@@ -76,7 +76,7 @@ fn output_follows_a_link() {
         fs::create_dir(at("inner")).expect("a folder");
         symlink("inner/link", at("out.json")).expect("a link");
         symlink("target", at("inner/link")).expect("a link");
-        // The second call of `view` replaces a target that exists.
+        // `trial view` is run twice, so that the second run overwrites an existing target of the symbolic link.
         for _ in 0..if call.starts_with("view") { 2 } else { 1 } {
             let (code, _, errors) = trial_in(folder.path(), &words(call));
             assert_eq!(code, 0, "{call}: {errors}");

@@ -1,4 +1,5 @@
-//! The plain names of format words and rules: each means the same as the original name, which Trial still writes.
+//! Tests the plain-English aliases of scenario keywords and release rules. Each alias means the same as the original
+//! name, which Trial still uses in its output.
 
 use crate::file_formats::trial_in;
 use kafka::rules::{Rules, plain_name};
@@ -14,7 +15,7 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::Ready;
 use trial::scenario::write::write;
 
-/// A scenario that uses the original name of every format word that has a plain name.
+/// A scenario that uses the original name of every keyword that has a plain-English alias.
 const ORIGINAL: &str = r#"{
   "title": "Every word that has a plain name",
   "read": ["commit-news"],
@@ -54,7 +55,7 @@ const ORIGINAL: &str = r#"{
   "not_since": { "4.0": "There is no ZooKeeper." }
 }"#;
 
-/// Pieces of [`ORIGINAL`], each with the same text under a plain name.
+/// Pieces of [`ORIGINAL`], each paired with the equivalent text that uses the plain-English alias.
 const REPLACEMENTS: [(&str, &str); 13] = [
     (r#""told": "2.8""#, r#""story_release": "2.8""#),
     (r#""may_miss": true"#, r#""allow_no_effect": true"#),
@@ -71,7 +72,7 @@ const REPLACEMENTS: [(&str, &str); 13] = [
     (r#""passed-over""#, r#""empty-poll-after-aborted-records""#),
 ];
 
-/// Returns [`ORIGINAL`] with all plain names.
+/// Returns the scenario [`ORIGINAL`] with every keyword replaced by its plain-English alias.
 fn all_plain() -> String {
     REPLACEMENTS.iter().fold(ORIGINAL.to_owned(), |text, (original, plain)| text.replace(original, plain))
 }
@@ -81,7 +82,7 @@ fn ready(text: &str) -> Ready {
         .unwrap_or_else(|problem| panic!("{problem}\n{text}"))
 }
 
-/// Runs a scenario. Returns the hash, the verdict, and the text that Trial writes for the scenario.
+/// Runs a scenario. Returns the run's hash, its result, and the scenario file as Trial writes it back.
 fn outcome(text: &str) -> (u64, Verdict, String) {
     let ready = ready(text);
     let result = run(&ready, first_era(&ready), seed_of(&ready, None), false).expect("the scenario runs");
@@ -126,7 +127,8 @@ fn a_plain_rule_name_works_in_files_options_replay_lines_and_the_library() {
 
 #[test]
 fn an_error_marks_the_right_text_when_a_plain_word_is_used() {
-    // Each row has the text to replace, its replacement, the text that is marked, and a part of the message.
+    // Each row has the text to replace, its invalid replacement, the text that the error points to, and a part of the
+    // error message.
     for (valid, invalid, marked, message) in [
         (r#""story_release": "2.8""#, r#""story_release": "2.7""#, r#""2.7""#, "has no verdict"),
         ("BecameLeader", "BecameLeeder", r#""BecameLeeder""#, "there is no note"),

@@ -1,5 +1,5 @@
-//! Random plans use every verb and every client option, and a plan replays to the same hash from its line and from its
-//! file.
+//! Checks that random fault plans use every kind of scenario step and every client option, and that a plan gives the
+//! same run hash from its replay line and from its scenario file.
 
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
@@ -19,7 +19,7 @@ use trial::scenario::step::Step;
 use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
-/// The verbs that no plan uses, each with the reason.
+/// The kinds of scenario step that random fault plans never use, each with the reason.
 const NOT_DRAWN: [(&str, &str); 5] = [
     ("verb say", "it only adds a sentence to the story"),
     ("verb ask", "it only adds a sentence to the story"),
@@ -28,7 +28,7 @@ const NOT_DRAWN: [(&str, &str); 5] = [
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];
 
-/// Every verb, client option and modelled client setting.
+/// Returns the names of all kinds of scenario step, all client options and all modelled client settings.
 fn everything() -> BTreeSet<String> {
     let steps = schemars::schema_for!(Step).to_value();
     let verbs = steps["oneOf"].as_array().expect("a step has one form for each verb");
@@ -85,14 +85,15 @@ fn plans_use_every_verb_and_every_client_option() {
     assert_eq!(unused, excused, "generate it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
 }
 
-/// Runs the plan of a replay line as `trial explore` does, and then its scenario file as `trial run` does. Both runs
-/// must have the same hash.
+/// Regenerates the random fault plan of a replay line and runs it as `trial explore` does. Then runs its scenario file
+/// as `trial run` does. Both runs must have the same hash.
 fn replay(words: &str) {
     let asked = line::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
     let (_, plan) = asked.plan_of_its_time();
     let (explored, realised) = realise_to_its_end(&plan, asked.seed, &mut || (), &mut |_| true);
     if explored.unmet.is_some() {
-        // The plan exhausted its budget. A scenario file has no such budget, so the runs cannot be compared.
+        // The random fault plan exceeded its run budget. A scenario file has no such budget, so the runs cannot be
+        // compared.
         return;
     }
     let file = parse(Source::of("found.json", &write(&realised))).and_then(|file| validate(file, None, &[]));
@@ -103,7 +104,8 @@ fn replay(words: &str) {
 
 #[test]
 fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
-    // The consumer of KAFKA-10134 reports notes from its busy loop. Exploring counts notes, and a replay does not.
+    // The busy-looping consumer of KAFKA-10134 emits diagnostic events (`Note`). `trial explore` counts them and a
+    // replay does not, which must not change the run hash.
     replay("era=2.6.0 profile=groups seed=1 plan=8e19d2df07fafbed");
 }
 

@@ -1,11 +1,11 @@
-//! Checks that planted bugs are detected. A planted bug removes one check from the newest release. Within a few trials
-//! a property must be violated that holds in the same trial without the bug.
+//! Checks that deliberately planted bugs are detected. A planted bug removes one safety check from the newest Kafka
+//! release. Within a few random trials, a property must be violated that holds in the same trial without the bug.
 //!
 //! These tests cover the bugs that are found quickly. `trial museum --planted --trials N` searches for all of them.
 
 use trial::museum::planted::{found_by, mutations};
 
-/// The maximum number of trials per planted bug. The trials cycle through the profiles.
+/// The maximum number of random trials per planted bug. The trials cycle through the exploration profiles.
 const TRIALS: u64 = 400;
 
 /// The planted bugs that are found quickly, in four groups: brokers, logs and elections, clients, and the quorum.

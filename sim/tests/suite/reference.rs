@@ -11,13 +11,13 @@ use trial::scenario::validate::validate;
 
 const TEST: &str = "suite page";
 
-/// A section of the page of steps or of conditions.
+/// A section of the reference page that lists the scenario steps, or of the page that lists the conditions.
 struct Section {
     heading: &'static str,
     /// The page with examples for this section, relative to `docs/reference/`.
     examples: &'static str,
-    /// The entries that start this section in the order of the schema. Every other entry is in the section of the entry
-    /// before it, so a new verb or condition usually needs no change here.
+    /// The steps or conditions at which this section starts, in the order of the JSON schema. Every other entry belongs
+    /// to the section of the entry before it, so a new step or condition usually needs no change here.
     starts: &'static [&'static str],
 }
 
@@ -102,7 +102,8 @@ fn resolve<'a>(schema: &'a Value, part: &'a Value) -> &'a Value {
     name.map_or(part, |name| &schema["$defs"][name])
 }
 
-/// Returns the form of an argument that is an object with fixed keys, if the argument has such a form.
+/// Returns the schema of a step's or condition's argument as an object with fixed keys, if the argument can be written
+/// that way.
 fn object_form<'a>(schema: &'a Value, argument: &'a Value) -> Option<&'a Value> {
     let argument = resolve(schema, argument);
     if argument["properties"].is_object() {
@@ -120,7 +121,8 @@ fn alternatives<'a>(schema: &'a Value, part: &'a Value) -> Vec<&'a Value> {
     }
 }
 
-/// Returns the keys of an argument as a Markdown list, with the values of enumerations nested below their keys.
+/// Returns the keys of a step's or condition's argument as a Markdown list, with the values of enumerations nested
+/// below their keys.
 fn key_list(schema: &Value, argument: &Value, indent: &str) -> String {
     let Some(object) = object_form(schema, argument) else { return String::new() };
     let mut text = String::new();
@@ -235,7 +237,8 @@ fn on_example_cluster(steps: &str) -> String {
     )
 }
 
-/// An example is either a complete scenario, which must also match its verdicts, or a list of steps.
+/// Each JSON example in the manual is either a list of steps or a complete scenario, which must also produce its
+/// expected results (`verdicts`).
 #[test]
 fn every_json_example_runs() {
     let mut all = examples("docs/scenarios.md");

@@ -40,8 +40,8 @@ fn releases(ranges: &[ReleaseRange]) -> String {
     }
 }
 
-/// Returns the path of the page that lists a subject's rules, relative to `docs/`. Planted bugs are listed in
-/// `docs/museum.md` instead.
+/// Returns the path, relative to `docs/`, of the page that lists the release-dependent rules about `subject`. Planted
+/// bugs are listed in `docs/museum.md` instead.
 fn rules_page(subject: Subject) -> Option<String> {
     let name = match subject {
         Subject::Copying => "replication",
@@ -61,13 +61,13 @@ fn rules_page(subject: Subject) -> Option<String> {
     Some(format!("reference/rules-{name}.md"))
 }
 
-/// Returns a rule's item in the table of contents.
+/// Returns the table-of-contents entry for a release-dependent rule.
 fn rule_link(rule: &RuleInfo) -> String {
     let second_name = plain_name(rule.name).map(|name| format!(" (`{name}`)")).unwrap_or_default();
     format!("- [`{}`](#{}){second_name}\n", rule.name, pages::anchor(rule.name))
 }
 
-/// Returns a rule's section: the decision that it makes, and its value in each release.
+/// Returns the documentation of a release-dependent rule: the behaviour that it selects, and its value in each release.
 fn rule_section(rule: &RuleInfo) -> String {
     let second_name = plain_name(rule.name).map(|name| format!("Also named `{name}`. ")).unwrap_or_default();
     let mut text = format!("\n## {}\n\n{second_name}{}\n\n", rule.name, rule.about);
@@ -136,7 +136,8 @@ fn cell(text: &str) -> String {
 }
 
 fn property(info: &PropertyInfo) -> String {
-    // If no release introduced the mechanism, its claim or its exceptions say where it applies.
+    // A property's first release is printed only if a Kafka release introduced the checked mechanism. Otherwise the
+    // property's description or its exceptions say where it applies.
     let is_of_releases = RELEASES.contains(&info.since) && info.since != Release::FIRST;
     let since = match info.kind {
         PropertyKind::Mechanism if is_of_releases => format!("from {} on: ", info.since),

@@ -1,7 +1,8 @@
-//! `trial eras A..B` works for every pair of release lines.
+//! Checks that the upgrade report `trial eras A..B` works for every pair of Kafka release lines.
 //!
-//! The report runs stories in one release with rules of the other. Instead of doing that for every pair, the quick
-//! tests run each release line's rules, and each value of each rule, with ZooKeeper and with KRaft.
+//! The report runs scenarios in one release with the release-dependent rules of the other. Instead of doing that for
+//! every pair, the quick tests run each release line's rules, and each value of each rule, with ZooKeeper and with
+//! KRaft.
 
 use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::Rules;
@@ -10,12 +11,12 @@ use trial::explore::trial::Question;
 use trial::scenario::eras::Override;
 use trial::upgrade::{Upgrade, json, stories, text};
 
-/// The last release of each line.
+/// Returns the last patch release of each Kafka release line.
 fn lines() -> Vec<Release> {
     RELEASES.chunk_by(|one, next| one.line() == next.line()).map(|line| line[line.len() - 1]).collect()
 }
 
-/// Every older line with every newer line.
+/// Returns every pair of an older and a newer Kafka release line.
 fn pairs() -> Vec<(Release, Release)> {
     let lines = lines();
     let newer = |(index, from): (usize, &Release)| {
@@ -24,8 +25,8 @@ fn pairs() -> Vec<(Release, Release)> {
     lines.iter().enumerate().flat_map(newer).collect()
 }
 
-/// Runs a random plan with these rules, once with ZooKeeper and once with KRaft. The run may violate properties, but
-/// must not panic.
+/// Runs a random fault plan with these overrides of release-dependent rules, once with ZooKeeper and once with KRaft.
+/// The run may violate properties, but must not panic.
 fn run_with_both_control_planes(rules: &[Override], seed: u64) {
     for era in ["3.9", "4.4"] {
         let question = Question::read(era, rules, "everything", &[]).expect("the rules exist");
@@ -44,7 +45,7 @@ fn the_rules_of_every_line_run_with_both_control_planes() {
 
 #[test]
 fn every_value_of_every_rule_runs_with_both_control_planes() {
-    // The planted bugs have tests of their own.
+    // Skips the rules that plant deliberate bugs, which have their own tests.
     let all: Vec<_> = Rules::list().into_iter().filter(|rule| !rule.name.contains("planted")).collect();
     let most = all.iter().map(|rule| rule.values.len()).max().expect("there are rules");
     for index in 0..most {

@@ -49,7 +49,7 @@ fn every_placement_equals_kafkas() {
                 let error = match case["error"].as_str() {
                     Some("InvalidPartitionsException") => KafkaError::InvalidPartitions,
                     Some("InvalidReplicationFactorException") => KafkaError::InvalidReplicationFactor,
-                    // This exception has no error code.
+                    // `AdminOperationException` has no error code of its own in the Kafka protocol.
                     Some("AdminOperationException") => KafkaError::UnknownServerError,
                     other => panic!("{}: {other:?}, not {refused:?}", case["id"]),
                 };

@@ -1,6 +1,6 @@
-//! Tests runs whose outcome depends on a request check in front of a coordinator or controller, on the controller's
-//! release, or on a producer epoch or sequence number close to its limit. The rejections of each API are tested in
-//! `src/broker/cluster_tests/refusals.rs`.
+//! Tests runs whose outcome depends on how a broker validates a request before a coordinator or controller handles it,
+//! on the controller's release, or on a producer epoch or sequence number close to its limit. The rejections of each
+//! API are tested in `src/broker/cluster_tests/refusals.rs`.
 
 use kafka::era::{Era, RELEASES};
 use serde_json::{Value, json};
@@ -12,8 +12,8 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::trace::Zoom;
 
-/// Runs the steps in each release, and asserts that all steps are reached and no property is violated. Returns the last
-/// story.
+/// Runs the steps in each release, and asserts that all steps are reached and no property is violated. Returns the
+/// printed story of the last run.
 fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
     let verdicts: serde_json::Map<_, _> =
         releases.iter().map(|it| ((*it).to_owned(), json!("holds"))).collect();
@@ -51,7 +51,7 @@ fn transactional() -> Value {
     json!({ "producer-1": { "transactional.id": "shop" }, "consumer-1": { "isolation.level": "read_committed" } })
 }
 
-/// The steps of a call of `producer-1` that succeeds.
+/// Returns the scenario steps in which `producer-1` calls the producer method `verb` and the call succeeds.
 fn call(verb: &str) -> Vec<Value> {
     vec![
         json!({ verb: "producer-1" }),
@@ -119,10 +119,10 @@ fn a_new_coordinator_requests_producer_ids_when_an_epoch_is_exhausted() {
     let end =
         [transaction("orders-0", "m2"), transaction("orders-0", "m3"), read("orders-0", &["m1", "m2", "m3"])]
             .concat();
-    // With transaction.version 2 the second commit needs the new producer id.
+    // With transaction.version 2, the second commit exhausts the producer epoch and needs a new producer id.
     let told = holds(&["4.0", "4.3"], &cluster, &json!([start.clone(), end.clone()].concat()));
     assert!(told.contains("1000"), "the new producer id must come from a new block\n{told}");
-    // Before transaction.version 2, the producer's second restart needs the new producer id.
+    // Before transaction.version 2, the producer's second restart exhausts the epoch and needs a new producer id.
     let restart =
         [vec![json!({ "kill": "producer-1" }), json!({ "restart": "producer-1" })], call("init")].concat();
     let told = holds(&["2.8", "3.9"], &cluster, &json!([start, restart.clone(), restart, end].concat()));
@@ -169,7 +169,8 @@ fn with_zookeeper_partitions_are_added_with_the_checks_of_a_broker_from_3_0_on()
     holds(&["3.0", "3.9"], &cluster, &steps);
 }
 
-/// Returns one step for each operator verb, and whether it needs ZooKeeper (`Some(true)`) or KRaft (`Some(false)`).
+/// Returns one scenario step for each operator command, and whether the command needs ZooKeeper (`Some(true)`) or KRaft
+/// (`Some(false)`).
 fn operator_steps() -> Vec<(Value, Option<bool>)> {
     vec![
         (json!({ "create_topic": { "topic": "new", "partitions": 1, "replication-factor": 2 } }), None),
@@ -217,7 +218,8 @@ fn no_operator_verb_stops_a_broker_when_the_controller_is_older() {
                 cluster["clients"] = json!({ "producer-1": { "transactional.id": "shop" } });
             }
             if has_zookeeper && older.has_zookeeper() {
-                // Brokers of 0.10.2 do not mix with later ones.
+                // Brokers of 0.10.2 cannot share a simulated cluster with later releases, so all brokers then get that
+                // release.
                 let who = if has_transactions { "broker-0" } else { "brokers" };
                 cluster["eras"] = json!({ who: line });
             } else if !has_zookeeper

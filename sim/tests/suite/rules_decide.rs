@@ -1,6 +1,7 @@
-//! Checks that every value of every rule affects the run of at least one scenario. Otherwise the value is untested.
+//! Checks that every value of every release-dependent rule affects the run of at least one scenario. Otherwise the
+//! value is untested.
 //!
-//! A value decides a scenario in a release if replacing only that value with another value of the rule changes the
+//! A value "decides" a scenario in a release if replacing only that value with another value of the rule changes the
 //! run's hash. It is not enough that the code reads the value.
 
 use crate::json_files;
@@ -21,7 +22,8 @@ const NO_MEMBER: &str =
 const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
      shows it, and the producer has table tests";
 
-/// The values that no scenario shows: the rule, the values, and the reason.
+/// Exceptions to the check that every value of a release-dependent rule affects some scenario. Each entry has the rule,
+/// its untested values, and the reason.
 const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("earlier-error", &["wrapped", "fenced", "stale", "sends-too"], TOLD_ALONE),
     ("failed-batch", &["last-error", "abortable"], TOLD_ALONE),
@@ -265,7 +267,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
 fn scenarios() -> Vec<Ready> {
     let mut files = json_files::scenarios();
     files.retain(|file| !file.ends_with("reference.json"));
-    // The long scenarios come last, because shorter ones show most rules.
+    // Tries the long scenarios last, because most release-dependent rules already affect a shorter scenario.
     files.sort_by_key(|file| json_files::is_long(file));
     files.iter().map(|file| parse::read(file, None, &[]).expect("the scenarios are valid")).collect()
 }
@@ -278,7 +280,7 @@ fn hash(ready: &Ready, era: &Era) -> Option<u64> {
 /// Caches the hash of each scenario in each of its releases, for all tests in this file.
 static HASHES: Mutex<BTreeMap<(usize, usize), Option<u64>>> = Mutex::new(BTreeMap::new());
 
-/// The scenarios in which the tests search for the effect of a rule value.
+/// The scenarios that the tests search for a run that depends on a given value of a release-dependent rule.
 struct Seen {
     all: Vec<Ready>,
 }
@@ -298,14 +300,16 @@ impl Seen {
         })
     }
 
-    /// Finds a scenario and a release in which a rule value decides. Tries the scenario `likely` first.
+    /// Finds a scenario and a release whose run hash depends on this value of `rule`. Tries the scenario `likely`
+    /// first.
     fn decides(&self, rule: &RuleInfo, value: &str, likely: Option<usize>) -> Option<(usize, Era)> {
         let tells = |index: &usize| self.all[*index].scenario().read.iter().any(|read| read == rule.name);
         let (tell, others): (Vec<usize>, Vec<usize>) = (0..self.all.len()).partition(tells);
         self.decides_in(likely.into_iter().chain(tell).chain(others), rule, value)
     }
 
-    /// Like `decides`, but searches only the scenarios whose `read` names the rule, or a KIP or issue that changed it.
+    /// Finds a scenario whose run depends on this value of `rule`. Searches only the scenarios whose `read` list names
+    /// the rule, or a KIP or issue that changed it.
     fn decides_where_told(&self, rule: &RuleInfo, value: &str) -> Option<(usize, Era)> {
         let is_about = |read: &String| {
             let sources = rule.values.iter().flat_map(|value| value.source.split([' ', ',']));
@@ -355,11 +359,12 @@ fn every_rule_value_decides_a_scenario_second_half() {
     all_decide(1);
 }
 
-/// Checks every second rule, so that two tests can share the work.
+/// Checks that each value of half of the release-dependent rules affects some scenario. Two tests take one half each.
 fn all_decide(half: usize) {
     let seen = Seen::new();
     let mut never = Vec::new();
-    // No release has a planted bug, and `planted.rs` tests those. The quorum rules have a separate test.
+    // Skips the planted bugs, which no release has and `planted.rs` tests, and the KRaft quorum rules, which have a
+    // separate test.
     let left_out = [vec!["planted"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
     for rule in rules.skip(half).step_by(2) {
@@ -382,7 +387,8 @@ fn all_decide(half: usize) {
 fn every_quorum_rule_value_decides_a_scenario_that_names_it() {
     let seen = Seen::new();
     let mut never = Vec::new();
-    // KRaft controllers are never idle, so searching all scenarios would take minutes.
+    // Only scenarios that name the rule are searched. KRaft controllers are never idle, so running all scenarios would
+    // take minutes.
     let own = |rule: &RuleInfo| quorum::names().contains(&rule.name) && rule.name != "planted-in-quorum";
     for rule in Rules::list().into_iter().filter(own) {
         for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {

@@ -15,7 +15,7 @@ use trial::scenario::run::{RunResult, run};
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// The control planes, each with the releases to try: a row runs in the first that has its setting.
+/// The releases to try with ZooKeeper and with KRaft. Each setting is tested in the first release that has it.
 const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft", &["4.4", "3.9"])];
 
 /// The only setting that is validated but changes nothing: it must repeat the id in the broker's name.
@@ -31,7 +31,7 @@ struct Row {
     name: String,
     value: String,
     scenario: String,
-    /// Other settings that the same node gets in both runs.
+    /// Other settings that the node gets both in the run with the tested setting and in the run without it.
     others: Vec<(String, String)>,
 }
 
@@ -53,7 +53,7 @@ fn rows() -> Vec<Row> {
     read("rows.tsv").lines().filter(|line| !line.starts_with('#')).map(row).collect()
 }
 
-/// Runs a scenario that has only `cluster` and `steps`. Returns its result, and Trial's notes.
+/// Runs a scenario that has only `cluster` and `steps`. Returns its result, and the `note:` messages that Trial prints.
 fn run_in(scenario: &Value, controller: &str, release: &str) -> (RunResult, Vec<String>) {
     let mut file = scenario.clone();
     file["title"] = json!("a setting");
@@ -106,7 +106,8 @@ fn a_setting_changes_a_run_unless_trial_warns() {
             set(&mut with, &name, value);
             let has_it =
                 |release: &&&str| default_of(kind, &Era::parse(release).expect("a release"), &name).is_some();
-            // A release without the setting rejects the file.
+            // Picks a release that has the setting, because Trial rejects a scenario with a setting that its release
+            // lacks.
             let Some(release) = releases.iter().find(has_it) else { continue };
             let key = (without.to_string(), controller, *release);
             let before =
@@ -140,7 +141,7 @@ fn broker_settings_about_producers_change_dynamically() {
         scenario["steps"].as_array_mut().expect("steps").insert(0, set);
         run_in(&scenario, "kraft", "3.9").0
     };
-    // Without verification a leader sends no request to the transaction coordinator.
+    // Without transaction partition verification, a leader sends no request to the transaction coordinator.
     let events = |value| run_after("transaction", "transaction.partition.verification.enable", value).events;
     assert!(events("False") < events("True"));
     let producers = |value| {
@@ -173,8 +174,8 @@ fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str
     replicas.map(|replica| replica.expect("each broker has a replica").log.config().clone()).collect()
 }
 
-/// The row of a broker setting in `rows.tsv` shows that the logs depend on the setting. Every other way to give the
-/// setting must result in the same log config.
+/// Every way to set a topic-level setting must result in the same log config as the corresponding broker setting, whose
+/// effect on a run its row in `rows.tsv` shows.
 #[test]
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (mut of_brokers, mut of_topic) = (json!({}), json!({}));
@@ -187,7 +188,8 @@ fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     for name in Definition::all(ConfigKind::Topic).iter().map(|definition| definition.name) {
         assert_eq!(has_an_effect(ConfigKind::Topic, name), of_topic.get(name).is_some(), "{name}");
     }
-    // In 3.9 there are no eligible leader replicas, so that one broker can have its own `min.insync.replicas`.
+    // KRaft is also tested in 3.9, which has no eligible leader replicas and therefore lets one broker have its own
+    // `min.insync.replicas`.
     for (controller, release) in [("zookeeper", "3.9"), ("kraft", "3.9"), ("kraft", "4.4")] {
         let configs = |cluster: Value, steps: &[Value]| log_configs(&cluster, steps, controller, release);
         let default = configs(json!({}), &[]).remove(0);

@@ -1,5 +1,5 @@
-//! Tests shrinking. It removes noise and preserves the failure and its cause. The result does not depend on how many
-//! candidates run in parallel, and is an ordinary scenario.
+//! Tests the shrinking of failing scenarios. Shrinking removes unrelated parts and preserves the failure and its cause.
+//! The result does not depend on how many candidates run in parallel, and is an ordinary scenario.
 
 use crate::noise::noisy;
 use std::path::{Path, PathBuf};
@@ -36,7 +36,8 @@ fn order(case: &Case) -> Shrunk {
     shrink(order, &Alone).expect("the run fails")
 }
 
-/// Each bug's scenario, a release that has the bug, and the rule value that fixes it or its name as a known bug.
+/// The Kafka bugs that the shrinking tests use. Each entry has a scenario, a release with the bug, and either the
+/// release rule value that fixes the bug or the bug's name in the list of known bugs.
 const FLAWS: &[(&str, &str, &str)] = &[
     ("truncation/high-watermark.json", "0.10.2", "truncation=to-epoch-end"),
     ("truncation/two-quick-elections.json", "1.1", "truncation=to-common-epoch"),
@@ -54,7 +55,8 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
         let causes = reason.cure().map(Cure::causes).unwrap_or_default();
         assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*fix], "{name}: {reason}");
     }
-    // A changed default is not a rule, so the cause is the release that changed it.
+    // No release-dependent rule represents a changed config default, so the failure is attributed to the release that
+    // changed the default.
     let unclean = case("election/unclean.json", "0.10.2");
     let (failure, reason, _) = diagnose(&unclean, None).expect("the run fails");
     assert_eq!(failure.name(), "unclean-election");
@@ -93,7 +95,8 @@ fn a_fork_continues_to_the_same_hash() {
     }
 }
 
-/// Adds noise to a hand-written scenario, and checks that it shrinks to at most 1.5 times the original number of steps.
+/// Adds unrelated steps and settings to a hand-written scenario, and checks that it shrinks to at most 1.5 times the
+/// original number of steps.
 fn shrinks(name: &str, release: &str) {
     let quiet = case(name, release);
     let failure = Failure::all(&quiet.first(false).expect("the run starts").result)[0].clone();
@@ -106,7 +109,7 @@ fn shrinks(name: &str, release: &str) {
     assert!(!text.contains("noise") && !text.contains("-9"), "{text}");
     assert_eq!(shrunk.failure, failure);
     assert_eq!(shrunk.reason, diagnose(&loud, None).expect("the run fails").1);
-    // The shrunk file is an ordinary scenario, and its verdicts are correct.
+    // The shrunk file is an ordinary scenario, and its expected results (`verdicts`) are correct.
     let parsed = parse(Source::of("shrunk.json", &text)).expect("the input can be read");
     let ready = validate(parsed, None, &[]).expect("the scenario is valid");
     assert!(ready.eras.len() > 1, "{text}");
@@ -184,7 +187,7 @@ fn bad_input_is_one_error_and_nothing_is_lost() {
         assert!(said.contains(expected), "{said}");
     }
     assert_eq!(std::fs::read_to_string(&taken).expect("the file still exists"), "mine");
-    // The output file that was created to test for write access is removed again.
+    // `trial shrink` creates the output file early to test for write access, and must remove it if it then fails.
     assert_eq!(trial(&["shrink", &path, "--era", "2.8", "-o", &new]).status.code(), Some(2));
     assert!(!Path::new(&new).exists());
 }

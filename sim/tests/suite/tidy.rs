@@ -1,4 +1,4 @@
-//! Checks the design rules that a text search can verify.
+//! Checks the repository's coding conventions that a text search can verify.
 
 use std::path::{Path, PathBuf};
 
@@ -70,7 +70,7 @@ fn every_source_folder_is_listed_in_the_architecture() {
         |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
     let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
     assert!(folders.len() > 20, "too few folders were found: {folders:?}");
-    // Test folders need no entry.
+    // Test folders need not be listed in `ARCHITECTURE.md`.
     let is_missing = |folder: &String| !map.contains(folder.as_str()) && !folder.ends_with("tests/`");
     nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
 }
@@ -83,7 +83,7 @@ fn every_file_has_a_module_header() {
 
 #[test]
 fn nothing_is_left_unfinished() {
-    // The words are concatenated, so that this file does not match itself.
+    // The forbidden markers are built from pieces, so that the search does not find them in this file.
     let words = [
         ["to", "do!("].concat(),
         ["unimple", "mented!("].concat(),
@@ -145,7 +145,7 @@ fn no_file_contains_a_machine_path() {
     nothing(found, "machine-specific paths");
 }
 
-/// The layers of `src`, lowest first. A file may import from its own layer and from lower ones.
+/// The architectural layers of `src`, lowest first. A file may import from its own layer and from lower ones.
 const CORE_LAYERS: &[&[&str]] = &[
     &["ids", "time", "phases", "partition_map"],
     &[
@@ -180,7 +180,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["lib"],
 ];
 
-/// The layers of `sim/src`, lowest first.
+/// The architectural layers of `sim/src`, lowest first. A file may import from its own layer and from lower ones.
 const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["record_name", "tracing_log", "builtin"],
     &["world/facts", "world/spec", "world/nodes", "world/control_plane"],
@@ -191,7 +191,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["outages"],
     &["metrics"],
     &["moments"],
-    // The parts of the kernel that step a whole world are in the world's layer.
+    // These kernel modules advance the whole simulation, so they belong to the same layer as the `world` module.
     &["world", "kernel/effects", "kernel/step", "kernel/under_way"],
     &["figures", "metrics/report"],
     &["scenario", "limits"],
@@ -326,7 +326,8 @@ fn only_era_compares_releases() {
 
 #[test]
 fn only_rules_decide_by_the_values_of_a_rule() {
-    // `rule! { ... Truncation("truncation") { ToHighWatermark("to-high-watermark", ...`
+    // Collects the values of the release-dependent rules from declarations of this form: `rule! { ...
+    // Truncation("truncation") { ToHighWatermark("to-high-watermark", ...`
     let mut values = Vec::new();
     for (_, text) in files("src/rules", "rs") {
         let Some(body) = text.split("\nrule! {").nth(1).and_then(|body| body.split("\n}").next()) else {
@@ -363,7 +364,7 @@ fn only_rules_decide_by_the_values_of_a_rule() {
 
 #[test]
 fn scenarios_and_snapshots_mirror_each_other() {
-    // A scenario that traces no release (a benchmark) has only a snapshot of its table.
+    // A scenario that prints no story for any release (a benchmark) has only a snapshot of its table of results.
     let scenarios: Vec<(String, bool)> = files("scenarios", "json")
         .into_iter()
         .map(|(name, text)| {
@@ -398,7 +399,8 @@ fn scenarios_and_snapshots_mirror_each_other() {
 
 #[test]
 fn every_about_line_fits_the_width_of_a_story() {
-    // A story indents these lines by two columns, and wraps longer lines in the middle of the text.
+    // The printed story indents a scenario's `about` lines by two columns, and wraps longer lines in the middle of the
+    // text.
     const COLUMNS: usize = 118;
     let mut found = Vec::new();
     for (name, text) in files("scenarios", "json") {
@@ -410,7 +412,8 @@ fn every_about_line_fits_the_width_of_a_story() {
     nothing(found, "longer than a line of a story");
 }
 
-/// A story must be short enough to read at once. The limits include the lines that `trial run` prints around the story.
+/// The printed story of a run must be short enough to read at once. The size limits include the lines that `trial run`
+/// prints around the story.
 #[test]
 fn every_story_fits_150_lines_and_120_columns() {
     const LINES: usize = 150;
@@ -423,8 +426,8 @@ fn every_story_fits_150_lines_and_120_columns() {
         if let Some(wide) = lines.iter().find(|line| line.chars().count() > COLUMNS) {
             found.push(format!("{name}: {} columns: {wide}", wide.chars().count()));
         }
-        // `trial run` prints the first story of a scenario between two lines that identify the run, followed by the
-        // verdict of every release between two empty lines.
+        // Counts the extra lines of `trial run`: it prints a scenario's first story between two lines that identify the
+        // run, followed by the result of every release between two empty lines.
         let table = name.trim_end_matches("snap").to_owned() + "eras.snap";
         let eras = |text: &str| body(text).iter().filter(|line| line.starts_with(char::is_numeric)).count();
         let around = snapshots.iter().find(|(name, _)| *name == table).map_or(0, |(_, text)| 4 + eras(text));

@@ -1,4 +1,5 @@
-//! A run that did not do what its file says is not reported as written, and a run's summary line names what went wrong.
+//! Checks that Trial does not report `as written` for a run that deviated from its scenario file, and that the run's
+//! summary line names what went wrong.
 
 use serde_json::{Value, json};
 use std::process::Command;

@@ -1,5 +1,5 @@
-//! Tests `trial eras FROM..TO`, which reports what an upgrade would fix. Its claims about a story must hold when the
-//! story is run in both releases.
+//! Tests `trial eras FROM..TO`, which reports what a Kafka upgrade would fix. The report's claims about a scenario must
+//! hold when the scenario is run in both releases.
 
 use serde_json::Value;
 use std::process::{Command, Output};
@@ -19,7 +19,7 @@ fn objects(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).expect("one JSON object per line")).collect()
 }
 
-/// Returns the number of violations and the number of losses of a story in a release.
+/// Runs a scenario in a Kafka release, and returns the number of violated properties and the number of lost records.
 fn came(story: &str, release: &str) -> (usize, usize) {
     let run = &objects(&String::from_utf8_lossy(
         &trial(&["run", story, "--era", release, "--format", "json"]).stdout,

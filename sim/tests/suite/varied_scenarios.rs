@@ -1,4 +1,5 @@
-//! Scenario files with seeded changes that often leave them valid: no accepted file may make a run or its story panic.
+//! Tests randomly changed scenario files, many of which are still valid. No accepted file may cause a panic while it
+//! runs or while its story is printed.
 //!
 //! `mutated_scenarios` damages the text, which tests the parser. This test exchanges values, steps and settings between
 //! the repository's files, which tests combinations that no file has. Variant `n` is always generated from seed `n`.
@@ -24,13 +25,13 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::trace::Zoom;
 
-/// The variants that run unless `TRIAL_VARIANTS` names others.
+/// The seeds of the scenario variants that are tested unless `TRIAL_VARIANTS` selects others.
 const USUAL_VARIANTS: Range<u64> = 0..400;
 
-/// Limits the run of a variant, which a changed duration may make very long.
+/// Limits the events, simulated time and memory of a scenario variant, which a changed duration could make very long.
 const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes: Budget::MEMORY };
 
-/// The keys of a file that decide what happens in a run.
+/// The top-level keys of a scenario file that affect what happens in a run.
 const KEPT: [&str; 4] = ["cluster", "steps", "rules", "in_force"];
 
 struct Random(ChaCha8Rng);
@@ -45,12 +46,12 @@ impl Random {
     }
 }
 
-/// The location of a value in a file.
+/// The location of a JSON value in a scenario file.
 struct Place {
     /// The value's JSON pointer.
     pointer: String,
-    /// The pointer without indexes, and with digits removed from keys, so that `clients/producer-1` and
-    /// `clients/producer-2` have the same kind.
+    /// The JSON pointer without array indexes and without digits in keys, so that `clients/producer-1` and
+    /// `clients/producer-2` count as the same kind of location.
     kind: String,
 }
 
@@ -75,7 +76,7 @@ fn collect_places(value: &Value, place: Place, found: &mut Vec<Place>) {
     found.push(place);
 }
 
-/// The places of all values that decide what happens in a run.
+/// Returns the locations of all values in a scenario file that affect what happens in a run.
 fn places(file: &Value) -> Vec<Place> {
     let mut found = Vec::new();
     for key in KEPT {
@@ -89,9 +90,9 @@ fn places(file: &Value) -> Vec<Place> {
 /// The scenario files of the repository, and the values that they contain.
 struct Corpus {
     files: Vec<Value>,
-    /// The different values that the files have in each kind of place.
+    /// The distinct values that the scenario files have at each kind of location ([`Place::kind`]).
     values: BTreeMap<String, Vec<Value>>,
-    /// Every release that a verdict names.
+    /// Every Kafka release that appears in the `verdicts` of a scenario file.
     releases: Vec<String>,
 }
 
@@ -117,7 +118,8 @@ impl Corpus {
         Corpus { files, values, releases: releases.into_iter().collect() }
     }
 
-    /// One of the files with one to three changes, for one release. Its steps may have no effect.
+    /// Returns one of the scenario files with one to three random changes, for one release. Its steps are allowed to
+    /// have no effect.
     fn variant(&self, number: u64) -> Value {
         let random = &mut Random(ChaCha8Rng::seed_from_u64(number));
         let original = random.one_of(&self.files);
@@ -181,8 +183,8 @@ fn releases_of(file: &Value) -> Vec<String> {
     file["verdicts"].as_object().expect("a file has verdicts").keys().cloned().collect()
 }
 
-/// Runs a variant, and returns whether it was accepted. One variant in four is rendered as a story. The others continue
-/// past a failed `expect`.
+/// Runs a randomly changed scenario, and returns whether it was valid. For one variant in four, the story of the run is
+/// rendered. The other variants continue past a failed `expect`.
 fn accept_and_run(text: &str, number: u64) -> bool {
     let parsed = parse(Source::of("variant.json", text));
     let Ok(ready) = parsed.and_then(|parsed| validate(parsed, None, &[])) else { return false };

@@ -17,7 +17,7 @@ use trial::view::{Picture, mermaid, page, perfetto, trace};
 use trial::world::World;
 use trial::world::nodes::Status;
 
-/// A varied sample of stories: elections, groups, power losses, quorums and reassignments.
+/// The scenarios whose traces are tested. They cover elections, groups, power losses, quorums and reassignments.
 const STORIES: [&str; 6] = [
     "truncation/high-watermark",
     "quorum/quick-restart-after-kill",
@@ -36,14 +36,14 @@ fn seen(ready: &Ready, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
     run_kept(ready, first_era(ready), seed_of(ready, None), Some(onlooker)).expect("the scenario runs")
 }
 
-/// Returns the value that a list of changes has after an event, which is its last entry up to that event.
+/// Returns the value of a traced field after `event`, which is the last entry in its list of changes up to that event.
 fn after(changes: &Value, event: u64) -> Value {
     let all = changes.as_array().expect("a list of changes");
     let until = all.iter().take_while(|change| change[0].as_u64().expect("an event") <= event);
     until.last().map_or(Value::Null, |change| change[1].clone())
 }
 
-/// Reads the state of the nodes, the controller, the replicas and the partitions directly from the world.
+/// Reads the state of the nodes, the controller, the replicas and the partitions directly from the running simulation.
 fn looked_at(world: &World) -> Value {
     let nodes = &world.nodes;
     let lives: Vec<&str> = nodes
@@ -96,7 +96,7 @@ fn looked_at(world: &World) -> Value {
     json!({ "lives": lives, "controller": controller, "replicas": replicas, "states": states })
 }
 
-/// Reads the state that `looked_at` returns from the trace instead, as of `event`.
+/// Reads the cluster state as of `event` from the trace of a run, in the form that `looked_at` returns.
 fn as_told(trace: &Value, event: u64) -> Value {
     let list = |value: &Value| value.as_array().expect("a list").clone();
     let lives: Vec<Value> = list(&trace["nodes"]).iter().map(|node| after(&node["life"], event)).collect();
@@ -200,7 +200,7 @@ fn causes_of_a_violation_are_lines_of_the_story() {
         })
         .collect();
     assert!(told.iter().any(|text| text.contains("m2")) && told.len() > 3, "{}: {told:#?}", why["of"]);
-    // No cause is later than its effect, and the story's lines are in event order.
+    // In the trace, no event is caused by a later event, and the lines of the printed story are in event order.
     let causes = trace["causes"].as_array().expect("a list");
     assert!(causes.iter().enumerate().all(|(event, back)| back.as_u64().expect("a number") <= event as u64));
     let moments: Vec<u64> = story.iter().map(|line| line["event"].as_u64().expect("an event")).collect();

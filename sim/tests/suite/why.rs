@@ -1,5 +1,6 @@
-//! Tests `trial why`. The slice of the story is short and has the decisive events, the counterfactual names the rule,
-//! and the probability chart shows when the failure was decided.
+//! Tests `trial why`, which explains a failure. Its excerpt of the run's story is short and has the events that led to
+//! the failure, it names the release-dependent rule that would prevent the failure, and its probability chart shows
+//! when the failure became certain.
 
 use kafka::era::Era;
 use std::path::Path;
@@ -69,7 +70,8 @@ fn why(name: &str, era: &str, more: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// The cause of a scenario's failure in a release; `None` if it does not fail.
+/// Returns the causes to which a scenario's failure in a Kafka release is attributed, or `None` if the run does not
+/// fail.
 fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
     let ready = parse::read(Path::new(&file(name)), Some(era), &[]).expect("the scenario is valid");
     let case = Case::of(ready.scenario(), era, ready.scenario().seed.unwrap_or(0));
@@ -124,8 +126,8 @@ fn the_causal_chain_of_a_kraft_or_transaction_failure_is_shown() {
     }
 }
 
-/// The planted bug represents a bug in Trial. It shows only while a leader does not know that it was replaced, and the
-/// rule `commit-news` of 4.1 shortens that time.
+/// A scenario with a planted bug, which represents a bug in Trial itself. The bug has an effect only while a leader
+/// does not know that it was replaced, and the release-dependent rule `commit-news` of 4.1 shortens that time.
 const DEPENDS_ON_TIMING: &str = r#"{
   "title": "A planted mistake that shows only while the old leader has not heard of an election",
   "cluster": {

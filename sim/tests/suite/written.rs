@@ -1,5 +1,5 @@
-//! Tests the scenario writer. A written scenario parses to the same value and has the style of the repository's files,
-//! and the steps that a lenient run executed form a scenario with the same hash.
+//! Tests the writer of scenario files. A written scenario parses to the same value and has the style of the
+//! repository's files. If a run skips impossible steps, the steps that it executed form a scenario with the same hash.
 
 use std::path::{Path, PathBuf};
 use trial::scenario::file::{Scenario, Ties};
@@ -52,7 +52,7 @@ fn every_scenario_survives_writing_and_parsing() {
     }
 }
 
-/// Every key, word and form of the grammar that the repository's scenarios might not use.
+/// A scenario with every key, keyword and syntactic form that the repository's scenarios might not use.
 const FORMS: &str = r#"{
   "$schema": "x", "title": "\"quoted\" ö", "lesson": "l", "seed": 18446744073709551615, "ties": "drawn",
   "cluster": {
@@ -122,7 +122,7 @@ fn the_writer_uses_the_style_of_the_scenario_files() {
     assert_eq!(write(&scenario("x.json", text)), text);
 }
 
-/// A plan with steps that cannot be carried out, also in triggers, and a trigger that never fires.
+/// A fault plan that has impossible steps, some of them inside triggers, and a trigger that never fires.
 const PLAN: &str = r#"{
   "title": "t", "seed": 5, "ties": "drawn",
   "cluster": { "brokers": 3, "topics": { "t": { "assignment": [[0, 1, 2]] } } },

@@ -1,4 +1,4 @@
-//! Test worlds for the checkers: random worlds, and worlds with a planted fault.
+//! Simulated clusters for testing the property checkers: random clusters, and clusters with a specific fault.
 
 pub mod planted;
 pub mod random;

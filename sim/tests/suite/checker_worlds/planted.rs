@@ -1,4 +1,4 @@
-//! Worlds with a planted fault that a checker must either report or allow.
+//! Simulated clusters with a specific fault that a property checker must either report or allow.
 
 use trial::scenario::eras;
 use trial::scenario::parse::parse;
@@ -7,15 +7,16 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::world::World;
 
-/// The properties that a run violated, in order, and the records that it lost, each with the declaration that allowed
-/// the loss.
+/// The result of a run: the violated properties, in order, and the lost records, each with the declared risk (if any)
+/// under which its loss is not a violation.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Outcome {
     pub violates: Vec<String>,
     pub loses: Vec<(String, Option<&'static str>)>,
 }
 
-/// Runs three brokers with the topic `orders` on brokers 0 and 1. The checkers are compared with a full recomputation.
+/// Runs three brokers with the topic `orders` on brokers 0 and 1. The checkers' incremental state is compared with a
+/// full recomputation.
 pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     let text = format!(
         r#"{{
@@ -47,8 +48,8 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     Outcome { violates: result.verdict.violates, loses }
 }
 
-/// `m1` is acknowledged with the ISR {0, 1} and, if `minimum` is 1, `m2` with the ISR {0}. Then `min.insync.replicas`
-/// changes to `then`, and only broker-0 loses its page cache.
+/// Runs a scenario in which record `m1` is acknowledged with the ISR {0, 1} and, if `minimum` is 1, `m2` with the ISR
+/// {0}. Then `min.insync.replicas` changes from `minimum` to `then`, and only broker-0 loses its page cache.
 pub fn one_page_cache_is_lost(minimum: u32, then: u32) -> Outcome {
     let second = match minimum {
         1 => r#"{ "produce": { "to": "orders-0", "value": "m2" } }, { "run_until": { "acked": "m2" } },"#,
@@ -73,7 +74,7 @@ pub fn one_page_cache_is_lost(minimum: u32, then: u32) -> Outcome {
     run("2.8.2", &format!(r#", "min.insync.replicas": {minimum}"#), "", &steps)
 }
 
-/// A follower that is shutting down receives StopReplica late, and keeps fetching until then.
+/// Scenario steps in which a follower that is shutting down receives StopReplica late, and keeps fetching until then.
 pub const A_LEAVING_BROKER_FETCHES_ON: &str = r#"
     { "hold": { "api": "StopReplica", "to": "broker-1" } },
     { "hold": { "api": "ControlledShutdown", "from": "broker-1", "response": true } },

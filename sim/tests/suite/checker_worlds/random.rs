@@ -1,8 +1,8 @@
 //! Small clusters in which anything may fail: three brokers, two partitions with three replicas, a producer and two
 //! consumers.
 //!
-//! A world is described by data: its settings, and a sequence of faults with the time between them. At the end all
-//! faults are healed and the cluster gets time to recover.
+//! A random test cluster is described by data: its settings, and a sequence of faults with the time between them. At
+//! the end all faults are healed and the cluster gets time to recover.
 
 use kafka::command::{Command, ProducerRecord, SendId, StartAt};
 use kafka::era::Era;
@@ -21,16 +21,16 @@ use trial::trace::story::{Telling, tell};
 use trial::world::nodes::Status;
 use trial::world::{EventId, Survives, World};
 
-/// Which faults a world may have.
+/// The kinds of fault that may be injected into a random test cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Faults {
-    /// Any fault. Properties may be violated.
+    /// Any fault may be injected, so the run may violate properties.
     Any,
     /// Only faults that Kafka promises to survive: one machine may lose power, once, while every replica is in the ISR.
     Harmless,
 }
 
-/// The description of a random world.
+/// The settings of a random test cluster, and the faults to inject into it.
 #[derive(Clone, Debug)]
 struct Plan {
     seed: u64,
@@ -141,15 +141,15 @@ fn plans(kind: Faults) -> impl Strategy<Value = Plan> {
         .prop_map(|(seed, settings, faults)| Plan { seed, settings, faults })
 }
 
-/// Generates worlds for a release and runs them, comparing the checkers with a full recomputation. With
-/// [`Faults::Harmless`], no property may be violated.
+/// Generates and runs random clusters of a Kafka release, comparing the checkers' incremental state with a full
+/// recomputation. With [`Faults::Harmless`], no property may be violated.
 pub fn check_worlds(era: &str, kind: Faults, worlds: u32) {
     let era = eras::read(era).expect("a known release");
     let worlds =
         std::env::var("TRIAL_WORLDS").map_or(worlds, |text| text.parse().expect("a number of worlds"));
     let config =
         Config { cases: worlds, failure_persistence: None, max_shrink_iters: 300, ..Config::default() };
-    // Each release gets different worlds.
+    // Each Kafka release gets its own seed, and therefore different random clusters.
     let mut seed = [kind as u8; 32];
     seed.iter_mut().zip(era.release.to_string().bytes()).for_each(|(byte, of_era)| *byte = of_era);
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);
@@ -363,7 +363,7 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
     world
 }
 
-/// Adds a step heading to the story, if the run is recorded.
+/// Adds a step heading to the printed story of the run, if events are being recorded.
 fn tell_step(world: &mut World, text: &str) {
     let now = world.now();
     world.recorder.step(now, text);

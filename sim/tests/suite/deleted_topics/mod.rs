@@ -1,6 +1,6 @@
-//! A topic is deleted and created again, and a reassignment is cancelled, while the cluster is in use.
+//! Tests deleting and recreating a topic, and cancelling a reassignment, while the cluster is in use.
 //!
-//! Every run compares the checkers with a full recomputation. `TRIAL_SEEDS=0..20` runs more seeds.
+//! Every run compares the checkers' incremental state with a full recomputation. `TRIAL_SEEDS=0..20` runs more seeds.
 
 use crate::json_files;
 use kafka::messages::ApiKey;
@@ -16,17 +16,17 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::world::World;
 
-/// The contents of `in_flight.json`.
+/// The contents of `in_flight.json`, which lists the messages to delay while their topic is deleted.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Sweep {
-    /// The releases of each control plane.
+    /// The Kafka releases to test with ZooKeeper and with KRaft.
     releases: BTreeMap<String, Vec<String>>,
-    /// The scenario. A step that is a string is replaced by the steps of a row.
+    /// The scenario template. A step that is a string is a placeholder for steps from a [`Row`].
     scenario: Value,
-    /// The rows of each API whose messages are held.
+    /// The test cases for each API whose messages are delayed during a topic deletion.
     held: BTreeMap<String, Vec<Row>>,
-    /// The other APIs, by the reason why none of their messages is held.
+    /// The APIs whose messages are never delayed in this test, grouped by the reason.
     not_held: BTreeMap<String, Vec<String>>,
 }
 
@@ -35,18 +35,18 @@ struct Sweep {
 #[derive(Deserialize, Default)]
 #[serde(default, deny_unknown_fields)]
 struct Row {
-    /// The control plane, if only one has the message.
+    /// The control plane (ZooKeeper or KRaft) to test, if the message exists in only one of them.
     only: Option<String>,
     /// The sender and the receiver of the request.
     between: BTreeMap<String, Value>,
-    /// The steps before the hold.
+    /// The scenario steps to run before the network starts to hold back the message.
     prepare: Vec<Value>,
     /// The steps that make a node send the request.
     cause: Vec<Value>,
     /// Whether the deletion cannot complete while the message is held. If so, the message is released before the topic
     /// is created again.
     blocks_deletion: bool,
-    /// The steps at the end.
+    /// The scenario steps that check the outcome at the end of the run.
     check: Vec<Value>,
 }
 
@@ -59,7 +59,7 @@ fn sweep() -> Sweep {
     serde_json::from_str(&text).expect("the file is a sweep")
 }
 
-/// Runs a scenario in all its releases. Returns how the runs differ from its verdicts.
+/// Runs a scenario in all its releases. Returns the differences from its expected results (`verdicts`).
 fn failures(name: &str, text: &str) -> Vec<String> {
     let ready = match parse(Source::of(name, text)).and_then(|parsed| validate(parsed, None, &[])) {
         Ok(ready) => ready,

@@ -1,4 +1,5 @@
-//! Helpers shared by the log and disk tests: test vectors, settings and records.
+//! Helpers shared by the log and disk tests. They read files that real Kafka generated (`sim/vectors`), and build topic
+//! settings, logs and record batches.
 #![allow(dead_code, reason = "each test file uses only some of these helpers")]
 
 use bytes::Bytes;
@@ -18,12 +19,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use trial::disk::SimDisk;
 
-/// Returns the path of a test vector.
+/// Returns the path of a test vector, which is a file of reference data from real Kafka.
 pub fn vector(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("vectors").join(path)
 }
 
-/// A vector's text, unpacked if its name ends in `.gz`.
+/// Returns the text of a test vector file, decompressed if its name ends in `.gz`.
 pub fn text(path: &str) -> String {
     let bytes = std::fs::read(vector(path)).unwrap_or_else(|error| panic!("vector {path}: {error}"));
     let mut text = String::new();
@@ -40,12 +41,12 @@ pub fn lines(path: &str) -> Vec<Value> {
     text(path).lines().map(|line| serde_json::from_str(line).expect("a vector is JSON")).collect()
 }
 
-/// Reads the facts file of a recorded directory, which describes its contents.
+/// Reads the JSON file that describes the contents of a log directory that real Kafka wrote.
 pub fn facts(set: &str, case: &str) -> Value {
     serde_json::from_str(&text(&format!("{set}/{case}/facts.json.gz"))).expect("facts are JSON")
 }
 
-/// The cases of a set of recorded directories, sorted.
+/// Returns the sorted names of the real Kafka log directories in a set of test vectors.
 pub fn cases(set: &str) -> Vec<String> {
     let mut names: Vec<String> = std::fs::read_dir(vector(set))
         .expect("the vector is committed")
@@ -57,7 +58,7 @@ pub fn cases(set: &str) -> Vec<String> {
     names
 }
 
-/// The bytes of a recorded partition directory, by file name, sorted.
+/// Returns the name and contents of each file in a partition directory that real Kafka wrote, sorted by name.
 pub fn recorded(set: &str, case: &str) -> Vec<(String, Vec<u8>)> {
     let directory = vector(&format!("{set}/{case}/{case}-0"));
     let mut files: Vec<(String, Vec<u8>)> = std::fs::read_dir(&directory)
@@ -100,22 +101,22 @@ pub fn config() -> TopicConfig {
     }
 }
 
-/// Returns the log rules of a release.
+/// Returns the release-dependent behaviour of the log in a Kafka release.
 pub fn rules(release: &str) -> LogRules {
     LogRules::of(&era(release))
 }
 
-/// Parses a release name.
+/// Parses a Kafka release name, such as `2.8.1`.
 pub fn era(release: &str) -> Era {
     Era::parse(release).expect("a release")
 }
 
-/// The partition the tests use.
+/// Returns `orders-0`, the partition that the log tests use.
 pub fn orders() -> TopicPartition {
     TopicPartition::new("orders", 0)
 }
 
-/// A disk with an empty, durable log directory.
+/// Returns a simulated disk with an empty, durable log directory.
 pub fn disk() -> SimDisk {
     let mut disk = SimDisk::new();
     disk.create_directory(LOG_DIRECTORY).expect("an empty disk");
@@ -123,7 +124,7 @@ pub fn disk() -> SimDisk {
     disk
 }
 
-/// A new log of the partition `orders-0` in a release.
+/// Creates an empty log for the partition `orders-0` that behaves as in the given Kafka release.
 pub fn new_log(release: &str, config: &TopicConfig, disk: &mut SimDisk) -> PartitionLog {
     PartitionLog::create_with(LOG_DIRECTORY, orders(), config, rules(release), Time::ZERO, disk)
         .expect("no fault")

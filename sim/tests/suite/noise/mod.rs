@@ -7,7 +7,7 @@ use trial::scenario::words::Table;
 use trial::why::case::Case;
 use trial::why::failure::Failure;
 
-/// Returns the scenario with all the noise that preserves its failure.
+/// Returns the scenario with as many unrelated additions as possible that leave its failure unchanged.
 pub fn noisy(case: &Case, failure: &Failure) -> Case {
     let mut case = case.clone();
     let still_fails = |case: &Case| {
@@ -81,7 +81,7 @@ pub fn noisy(case: &Case, failure: &Failure) -> Case {
     let mut place = 0;
     for piece in &pieces {
         let step: Step = serde_json::from_str(piece).expect("a step");
-        // Finds the next position at which the step preserves the failure.
+        // Finds the next position at which the unrelated step can be inserted without changing the scenario's failure.
         while place <= steps(&case) {
             let mut louder = case.clone();
             louder.plan.steps.insert(place, step.clone());

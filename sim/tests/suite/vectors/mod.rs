@@ -1,9 +1,9 @@
-//! Reads the tables below `sim/vectors/`.
+//! Reads the tables of reference data from real Kafka releases, which are stored below `sim/vectors/`.
 
 #![allow(dead_code, reason = "not every test uses every helper")]
 
-/// The Kafka releases that the tables were taken from: one per release line up to 3.9, and all from 4.0.1 on except
-/// 4.1.0.
+/// The Kafka releases from which the reference tables were taken: one per release line up to 3.9, and all from 4.0.1 on
+/// except 4.1.0.
 pub const VERSIONS: [&str; 34] = [
     "0.10.2.2", "0.11.0.3", "1.0.2", "1.1.1", "2.0.1", "2.1.1", "2.2.2", "2.3.1", "2.4.1", "2.5.1", "2.6.3",
     "2.7.2", "2.8.2", "3.0.2", "3.1.2", "3.2.3", "3.3.2", "3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1",
@@ -17,8 +17,8 @@ pub fn read(path: &str) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// Returns a cell's value in a release. A cell has one value for all releases, or one per range: `0.10.2.2-2.5.1: x;
-/// 2.6.3-: y`.
+/// Returns the value that a cell of a reference table has for a Kafka release. A cell has one value for all releases,
+/// or one per range: `0.10.2.2-2.5.1: x; 2.6.3-: y`.
 pub fn at<'a>(cell: &'a str, version: &str) -> Option<&'a str> {
     let mut runs = cell.split("; ").map(|run| Some((run.split_once(": ")?, run)));
     if !runs.clone().all(|run| run.is_some_and(|((versions, _), _)| covers(versions, "0.10.2.2").is_some())) {
