@@ -7,8 +7,8 @@
 //! 3. `verbs/` implements the steps, and `condition/` the conditions. All code for one verb or condition is in one
 //!    place.
 //! 4. `check/` rejects the errors that can be found before a run ([`validate`]).
-//! 5. [`run`] builds the simulated cluster, executes the steps, evaluates the conditions and computes the verdict.
-//! 6. `tell/` reports the result: compared with the verdict that the file expects ([`compare`]), as text ([`report`]),
+//! 5. [`run`] builds the simulated cluster, executes the steps, evaluates the conditions and computes the result.
+//! 6. `tell/` reports the result: compared with the result that the file expects ([`compare`]), as text ([`report`]),
 //!    next to other runs ([`sweep`], [`what_if`], [`decisive`]), and as generated pages ([`course`],
 //!    [`mod@reference`]).
 

@@ -1,9 +1,9 @@
 //! Finds steps that cannot have an effect, as far as that is known before a run. Such a scenario would pass without
 //! testing anything.
 //!
-//! Time must pass after the last step that does something. Each verb checks its other requirements in `Verb::effect`: a
-//! held API must exist in a release of the verdicts, a fault that is ended must have been injected, and group members
-//! must subscribe at some point.
+//! Time must pass after the last step that does something. Each verb checks its other requirements in `Verb::effect`:
+//! an API whose messages are held must exist in a release listed in `verdicts`, a fault that is ended must have been
+//! injected, and group members must subscribe at some point.
 //!
 //! `may_miss` next to a step allows it to have no effect. Steps that turn out to have no effect during a run are
 //! reported by the `run` module. Two things are never allowed, because Kafka rejects them: assigning partitions to a
@@ -26,8 +26,8 @@ use std::collections::BTreeSet;
 /// The help line that explains how to allow a step without effect.
 pub const ALLOW: &str = "if this is intended, add `\"allow_no_effect\": true` next to the verb";
 
-/// Checks all steps, for the releases of the verdicts. A step without effect is accepted if the file expects a
-/// violation and the run produces it.
+/// Checks that every step can have an effect in the releases listed in `verdicts`. A step without effect is accepted if
+/// the scenario file expects a property violation and the run produces that violation.
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
     let whole = EffectContext::of(scenario, names, eras);
     check_subscribe_or_assign(&whole)?;
@@ -38,7 +38,7 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
     }
 }
 
-/// Returns the first step that cannot have an effect and has no `may_miss`.
+/// Returns the first scenario step that cannot have an effect and is not allowed to have none (`may_miss`).
 pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
     if may_miss(scenario) {
         return None;
@@ -52,8 +52,8 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
 }
 
 fn gets_its_violation(scenario: &Scenario) -> bool {
-    // This does not recurse: `ValidScenario::of` has no source text, and the effect check runs only for scenarios that have
-    // one.
+    // Validating the scenario again does not recurse into the check for steps without effect: that check runs only for
+    // scenarios with source text, and `ValidScenario::of` creates none.
     let ready = ValidScenario::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
@@ -62,9 +62,9 @@ fn gets_its_violation(scenario: &Scenario) -> bool {
 pub struct EffectContext<'a> {
     /// The scenario being checked.
     pub scenario: &'a Scenario,
-    /// The names of the scenario.
+    /// The names of the nodes, topics and records that the scenario defines.
     pub names: &'a Names,
-    /// The releases of the verdicts.
+    /// The Kafka releases for which the scenario file gives an expected result (`verdicts`).
     pub eras: &'a [Era],
     /// Every step, with its path in the file.
     pub steps: Vec<(&'a Step, Path)>,
@@ -88,7 +88,7 @@ impl<'a> EffectContext<'a> {
         EffectContext { scenario, names, eras, steps, subscribers }
     }
 
-    /// Returns the release of each broker in a run of this era.
+    /// Returns the Kafka release that each broker runs when the scenario is run in the release `era`.
     pub fn releases(&self, era: &Era) -> impl Iterator<Item = Release> {
         self.names.brokers.iter().map(|broker| of_node(self.scenario, era, &broker.name).release)
     }
@@ -146,8 +146,8 @@ fn check_subscribe_or_assign(whole: &EffectContext<'_>) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that every `results` condition names a record that is produced. With a misspelled name, an expected count of
-/// 0 would always hold.
+/// Checks that every `results` condition (how often a record was processed) names a record that is produced. With a
+/// misspelled name, an expected count of 0 would always hold.
 fn check_result_names(whole: &EffectContext<'_>) -> Result<(), Found> {
     let keys = whole.steps.iter().filter_map(|(step, _)| match step.bare() {
         Step::Produce(produce) => produce.key.as_deref(),

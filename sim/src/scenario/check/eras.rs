@@ -1,4 +1,5 @@
-//! Resolves the releases of a scenario's verdicts and nodes, and applies its rule overrides.
+//! Resolves the Kafka releases that a scenario names for its expected results and its nodes, and applies its overrides
+//! of release-dependent rules.
 
 use crate::scenario::cluster::ControllerKind;
 use crate::scenario::file::Scenario;
@@ -8,10 +9,10 @@ use crate::scenario::words::Table;
 use kafka::era::{Era, RELEASES, Release, WhyUnknown};
 use kafka::rules::{Rules, UnknownRule, original_name, plain_name};
 
-/// A rule override: the name of the rule and its new value.
+/// An override of a release-dependent rule: the name of the rule and its new value.
 pub type Override = (String, String);
 
-/// Parses a rule override of the form `NAME=VALUE`.
+/// Parses an override of a release-dependent rule, of the form `NAME=VALUE`.
 ///
 /// # Errors
 /// A message with the expected form, if the text has no `=`.
@@ -22,8 +23,8 @@ pub fn read_override(text: &str) -> Result<Override, String> {
     Ok(given)
 }
 
-/// Converts a rule name and its value to lower case if both exist in that form, and a plain rule name to the original
-/// name. An invalid override keeps its spelling for the error message.
+/// Normalizes an override of a release-dependent rule: converts a valid name and value to lower case, and an alias to
+/// the rule's original name. An invalid override keeps its spelling for the error message.
 pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
     let lower = (rule.to_ascii_lowercase(), value.to_ascii_lowercase());
     if Rules::of(RELEASES[0]).set(&lower.0, &lower.1).is_ok() {
@@ -31,7 +32,7 @@ pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
     }
 }
 
-/// Parses a release or a release line that Trial can run.
+/// Parses a Kafka release (`2.8.1`) or a release line (`2.8`) that Trial can run.
 ///
 /// # Errors
 /// If Kafka has no such release. For an unknown version, the help lists all releases.
@@ -61,7 +62,8 @@ pub fn can_run() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied()
 }
 
-/// Returns the releases that support ZooKeeper. The bug catalogue covers them, and library searches start with them.
+/// Returns the Kafka releases that support ZooKeeper. The bug catalogue's replication and client categories cover these
+/// releases, and the newest of them is the default for library tests that name no release.
 pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied().filter(|release| Era::of(*release).has_zookeeper())
 }
@@ -84,7 +86,7 @@ pub fn ladder() -> String {
     text
 }
 
-/// Applies rule overrides to an era.
+/// Overrides release-dependent rules in `era` with the given values.
 ///
 /// # Errors
 /// The index and the problem of the first override that is unknown, or that repeats the rule of an earlier override.
@@ -101,7 +103,7 @@ pub fn override_rules(era: &mut Era, overrides: &[Override]) -> Result<(), (usiz
     Ok(())
 }
 
-/// Describes an invalid override. `name` is the rule name as the user wrote it.
+/// Builds the error for an override with an unknown rule or value. `name` is the rule name as the user wrote it.
 fn unknown_rule(name: &str, unknown: &UnknownRule) -> Problem {
     let rules = Rules::list();
     match unknown {
@@ -122,15 +124,15 @@ fn unknown_rule(name: &str, unknown: &UnknownRule) -> Problem {
     }
 }
 
-/// Returns every name by which a rule can be given, including the plain names.
+/// Returns every name by which a user can refer to a release-dependent rule, including aliases.
 pub(crate) fn rule_names() -> impl Iterator<Item = &'static str> {
     Rules::list().into_iter().flat_map(|info| [Some(info.name), plain_name(info.name)]).flatten()
 }
 
-/// Returns the releases of a scenario's verdicts, in order.
+/// Returns the Kafka releases for which a scenario gives an expected result (`verdicts`), in order.
 ///
 /// # Errors
-/// If there is no verdict, or if a release is unknown or appears twice.
+/// If `verdicts` is empty, or if a release is unknown or appears twice.
 pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
     let path = Path::default().key("verdicts");
     let mut eras: Vec<Era> = Vec::new();
@@ -143,14 +145,14 @@ pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
         eras.push(era);
     }
     if eras.is_empty() {
-        let problem = Problem::new("the scenario has no verdict")
+        let problem = Problem::new("the scenario has no verdict (expected result)")
             .help("give the expected result for a release: {\"2.8\": \"holds\"}");
         return Err((path, problem));
     }
     Ok(eras)
 }
 
-/// Applies the scenario's rule overrides to an era.
+/// Overrides release-dependent rules in `era` with the values in the scenario's `rules`.
 ///
 /// # Errors
 /// If an override is invalid.
@@ -172,11 +174,11 @@ pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     all.max_by_key(|(name, _)| since(name)).map(|(_, why)| why.as_str())
 }
 
-/// Looks up a release in a table. Tries the release itself, then the narrowest range that contains it (`2.7.0..3.2`),
-/// then `else`.
+/// Looks up the entry for a Kafka release in a per-release table of a scenario file. Tries the release itself, then the
+/// narrowest range that contains it (`2.7.0..3.2`), then the key `else`.
 pub fn own<'a, T>(table: &'a Table<T>, era: &Era) -> Option<&'a T> {
     let release = |name: &str| Era::parse(name).ok().map(|era| era.release);
-    // If both match, the more specific key wins: `2.8.2` over `2.8`.
+    // If an exact release and a release line both match, the more specific key wins: `2.8.2` over `2.8`.
     let own = table.0.iter().filter(|(name, _)| release(name) == Some(era.release));
     let own = own.max_by_key(|(name, _)| name.len());
     let in_range = || {
@@ -195,8 +197,8 @@ pub fn between(first: Release, last: Release) -> Vec<Release> {
     can_run().filter(|release| (first..=last).contains(release)).collect()
 }
 
-/// Returns the era of a node in a run of `base`: the node's entry in `cluster.eras`, else the entry for its node type,
-/// else `base`.
+/// Returns the Kafka release of a node when the scenario is run in the release `base`: the node's entry in
+/// `cluster.eras`, else the entry for its node type, else `base`.
 ///
 /// # Panics
 /// If `cluster.eras` has not been validated.

@@ -5,9 +5,9 @@
 //!    applies to all brokers, topics, producers and consumers that have it. The application keys of a group member can
 //!    also be set: `--set consumer-1.threads=1`.
 //! 2. The value overrides the one in the file. The changed scenario is then validated like any other.
-//! 3. The file's verdicts and `expect` steps are not enforced for such a run.
+//! 3. The file's expected results (`verdicts`) and `expect` steps are not enforced for such a run.
 //!
-//! Left out: a `set` step that changes the setting later is not overridden.
+//! Limitation: `--set` does not override a `set` step that changes the setting later.
 
 use super::members::check_client;
 use crate::scenario::cluster::OF_APPLICATIONS;
@@ -47,7 +47,7 @@ enum Target {
     Topic(String),
 }
 
-/// Overrides the file's settings with those in `given`. Each setting must exist in all of `eras`.
+/// Overrides the scenario file's settings with those in `given`. Each setting must exist in all the releases `eras`.
 ///
 /// # Errors
 /// The first setting that is unknown or has an invalid value.
@@ -81,8 +81,9 @@ pub fn apply(
             }
             everywhere.retain(|kind| here.contains(kind));
         }
-        // Apply the setting only to the kinds that have it in every release. For example, brokers have
-        // `fetch.max.bytes` only from 2.5 on (KIP-541), but consumers have it in all releases.
+        // Apply the setting only to the config kinds (broker, topic, producer, consumer) that have it in every release.
+        // For example, brokers have `fetch.max.bytes` only from 2.5 on (KIP-541), but consumers have it in all
+        // releases.
         let has = |kind: ConfigKind| everywhere.contains(&kind);
         match &target {
             Target::Broker(broker) => own_settings(scenario, broker, setting, value),
@@ -154,7 +155,8 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     let all = brokers.chain(clients).chain(topics);
     let rest = |known: &str| name.strip_prefix(known).and_then(|rest| rest.strip_prefix('.'));
     let named = all.filter_map(|(known, target)| Some((known.len(), target, rest(&known)?)));
-    // A full setting name wins, because a topic name may equal the first part of a setting name.
+    // If the whole text is a known setting name, do not split it: a topic name may equal the first part of a setting
+    // name.
     let is_setting = ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, name).is_some());
     match named.max_by_key(|(length, ..)| *length) {
         Some((_, target, setting)) if !is_setting => (target, setting),
@@ -162,8 +164,9 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     }
 }
 
-/// Returns the kinds for which Trial models this setting, or all of `kinds` if it models it for none. For example,
-/// `compression.type` selects only producers, although brokers and topics also have it.
+/// Returns the config kinds (broker, topic, producer, consumer) for which Trial models this setting, or all of `kinds`
+/// if Trial models the setting for none. For example, `compression.type` selects only producers, although brokers and
+/// topics also have it.
 fn affected_kinds(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
     let effective = kinds.iter().copied().filter(|kind| config::has_an_effect(*kind, setting));
     let effective: Vec<ConfigKind> = effective.collect();
@@ -220,7 +223,7 @@ fn problem(
             let nodes = names.brokers.iter().map(|broker| broker.name.as_str());
             let nodes = nodes.chain(names.clients.iter().map(|client| client.name.as_str()));
             let owners: Vec<&str> = nodes.chain(names.topics.keys().map(String::as_str)).collect();
-            // The setting may be valid, and the prefix before it misspelled.
+            // The setting name may be valid, and only its prefix (a broker, client or topic name) misspelled.
             let owner = name.split_once('.').filter(|(_, rest)| is_known(rest)).map(|(owner, _)| owner);
             let kinds = ConfigKind::ALL.into_iter();
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());
@@ -296,7 +299,8 @@ fn of_clients(names: &mut Names, of: &dyn Fn(&str, ClientKind) -> bool, setting:
     }
 }
 
-/// Applies a `--set` of an application key, such as `threads`, to the group members that it targets.
+/// Applies a `--set` argument that configures a consumer's application, such as `threads`, to the group members that
+/// the argument targets.
 fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) -> Result<(), Problem> {
     let key = name.rsplit('.').next().unwrap_or(name);
     let is_meant = |client: &Client| match target {

@@ -9,20 +9,20 @@ use crate::scenario::step::Sentence;
 use crate::scenario::words::{Destination, Many, Partition, Role};
 use kafka::ids::TopicPartition;
 
-/// The kinds of nodes that a verb or condition accepts.
+/// The kinds of nodes that a scenario step or condition can refer to.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum NodeKinds {
-    /// Only brokers.
+    /// Only brokers are accepted.
     Brokers,
-    /// Brokers and KRaft controllers, which are the nodes with a disk.
+    /// Brokers and KRaft controllers are accepted: they are the nodes with a disk.
     Controllers,
-    /// Brokers, controllers and clients, which are the nodes with a process that can be stopped.
+    /// Brokers, controllers and clients are accepted: they are the nodes with a process that can be stopped.
     Processes,
-    /// Brokers, controllers, clients and ZooKeeper.
+    /// All nodes are accepted: brokers, controllers, clients and ZooKeeper.
     Nodes,
 }
 
-/// Checks that a sentence is not empty, and that the releases it lists exist.
+/// Checks that a text in a scenario file ([`Sentence`]) is not empty, and that the releases it is given for exist.
 pub fn sentence(sentence: &Sentence, path: &Path) -> Result<(), Found> {
     let texts = match sentence {
         Sentence::Always(text) => vec![(text, path.clone())],
@@ -94,7 +94,8 @@ pub fn broker_at(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem))
 }
 
-/// Checks that a node exists and is of an accepted kind, or that the partition of a role exists.
+/// Checks that a named node exists and is of an accepted kind. For a role such as `leader of orders-0`, checks that the
+/// partition exists.
 pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<(), Found> {
     let name = match role {
         Role::Controller => return Ok(()),
@@ -183,5 +184,5 @@ pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
     if (1..=1_000_000).contains(&factor) {
         return Ok(());
     }
-    Err((path.clone(), Problem::new("the factor must be between 1 (normal speed) and 1000000")))
+    Err((path.clone(), Problem::new("the slowdown factor must be between 1 (normal speed) and 1000000")))
 }

@@ -56,7 +56,7 @@ pub struct Client {
     pub name: String,
     /// Whether the client is a producer or a consumer.
     pub kind: ClientKind,
-    /// The client's entry in the file, completed with the defaults.
+    /// The client's entry in the scenario file, completed with the defaults.
     pub spec: ClientSpec,
 }
 
@@ -76,20 +76,20 @@ impl Doers {
     }
 }
 
-/// All names that a scenario defines.
+/// The names of all nodes, topics, groups and records that a scenario defines.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
-    /// The brokers, in order.
+    /// The scenario's brokers, in order.
     pub brokers: Vec<BrokerName>,
     /// The names of the separate KRaft controllers. They exist only in runs that use KRaft.
     pub controllers: Vec<String>,
-    /// The clients, in order.
+    /// The scenario's producers and consumers, in order.
     pub clients: Vec<Client>,
     /// The partition count of each topic in `cluster.topics` or in a `create_topic` step.
     pub topics: BTreeMap<String, i32>,
     /// The topics that a step has deleted. Their names can be used again.
     pub deleted: BTreeSet<String>,
-    /// The values of all named records that steps produce.
+    /// The values of the records that steps produce with an explicit value. Such a value is also the record's name.
     pub values: BTreeSet<String>,
     /// Whether any step sends generated records, which have no names.
     pub sends_nameless: bool,
@@ -97,7 +97,8 @@ pub struct Names {
     pub message_rules: BTreeSet<String>,
     /// The groups that `send_offsets` steps name in their `group` key.
     pub groups: BTreeSet<String>,
-    /// Whether a `transform` step writes result records. A result's name is that of its input record plus a suffix.
+    /// Whether a `transform` step writes output records. An output record is named after its input record, plus a
+    /// suffix.
     pub has_results: bool,
     /// The defaults (`cluster.consumers`) for consumers that steps create implicitly.
     consumers: ClientSpec,
@@ -162,7 +163,7 @@ impl Names {
         spec
     }
 
-    /// Collects the names that these steps define.
+    /// Collects the names of the clients, topics and records that these scenario steps define.
     pub(in crate::scenario) fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.names(self, &path.index(index)))
     }
@@ -192,13 +193,14 @@ impl Names {
             return Err((path.clone(), problem));
         }
         if Batches::parse(value).is_some() {
-            let problem =
-                Problem::new(format!("`{value}` is reserved: verdicts use it to count a workload's batches"));
+            let problem = Problem::new(format!(
+                "`{value}` is reserved: `verdicts` uses this word to count the lost batches of a workload"
+            ));
             return Err((path.clone(), problem.help("give the record a different value")));
         }
         if !self.values.insert(value.to_owned()) {
             let problem = Problem::new(format!("`{value}` is produced twice"))
-                .help("the story uses a value as the name of its record, so every value must be unique");
+                .help("the printed run uses a record's value as its name, so every value must be unique");
             return Err((path.clone(), problem));
         }
         Ok(())
@@ -251,7 +253,7 @@ impl Names {
         let prefix = if kind == ClientKind::Producer { "producer" } else { "consumer" };
         let name = (1..).map(|number| format!("{prefix}-{number}"));
         let name = name.into_iter().find(|name| self.clients.iter().all(|client| client.name != *name));
-        let name = name.expect("the range of numbers is unbounded");
+        let name = name.expect("an unused client number exists, because the range of numbers is unbounded");
         let spec = match kind {
             ClientKind::Producer => ClientSpec { settings, ..ClientSpec::default() },
             ClientKind::Consumer => ClientSpec { settings, ..ClientSpec::default() }.over(&self.consumers),

@@ -1,6 +1,6 @@
 //! Notes for the author of a scenario: parts of the file that have no effect, and defaults that Trial has chosen.
 //!
-//! Notes are not errors. They are computed on demand, so that they do not slow down generated plans.
+//! Notes are not errors. They are computed on demand, so that they do not slow down generated scenarios.
 
 use super::settings::all_of_broker;
 use super::validate::ValidScenario;
@@ -34,8 +34,8 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
 
 impl ValidScenario {
-    /// Returns one sentence for each part of the file that has no effect, and for each choice that Trial has made for
-    /// the author.
+    /// Returns notes for the author of a scenario file: one sentence for each part of the file that has no effect, and
+    /// for each default that Trial has chosen.
     pub fn notes(&self) -> Vec<String> {
         let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
         let mut notes = self.unused_settings();
@@ -65,7 +65,7 @@ impl ValidScenario {
             }
         }
         for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
-            notes.push(format!("there is a verdict for {era}, although `impossible_since` (or `not_since`) excludes that release"));
+            notes.push(format!("the file has a verdict for {era}, although `impossible_since` (or `not_since`) excludes that release"));
         }
         notes
     }
@@ -106,7 +106,7 @@ impl ValidScenario {
         brokers.find(|(_, own)| differs(own.get(setting))).map(|(name, _)| name.as_str())
     }
 
-    /// Returns a note for each KRaft-only key in a file whose runs all use ZooKeeper.
+    /// Returns a note for the author about each KRaft-only key in a scenario file whose runs all use ZooKeeper.
     fn quorum_keys_with_zookeeper(&self) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let keys = [
@@ -127,8 +127,8 @@ impl ValidScenario {
         keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
     }
 
-    /// Returns the notes for a cluster whose KRaft controllers are separate nodes. `always` is true if no run of the
-    /// file uses ZooKeeper.
+    /// Returns notes for the author about keys without effect and chosen names in a cluster whose KRaft controllers are
+    /// separate nodes. `always` is true if no run of the scenario file uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();

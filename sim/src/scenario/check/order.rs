@@ -5,9 +5,9 @@
 //! - Topics are sorted by name, with `__consumer_offsets` last. They are created in this order.
 //! - Clients are sorted by kind and number: `producer-1`, `producer-2`, `consumer-1`, `consumer-10`. They start in this
 //!   order.
-//! - Verdicts are sorted by release, except that the release whose story is shown, and to which `sees` applies, comes
-//!   first. That is the release in `told` or the first in `trace`, else the newest release with a violation or a loss,
-//!   else the newest release.
+//! - Expected results (`verdicts`) are sorted by release, except that the release whose run is printed, and to which
+//!   `sees` applies, comes first. That is the release in `told` or the first in `trace`, else the newest release with a
+//!   violation or a loss, else the newest release.
 //! - Reassigned partitions are sorted by topic and number.
 //! - In `what_if`, settings without a prefix come before settings for one node or topic, which override them.
 //!
@@ -35,7 +35,7 @@ pub fn settle(scenario: &mut Scenario) {
     }
 }
 
-/// Returns the key in `verdicts` of the release whose story is shown.
+/// Returns the key in `verdicts` of the Kafka release whose run is printed by default.
 pub fn told_first(scenario: &Scenario) -> Option<&str> {
     let verdicts = &scenario.verdicts.0;
     let named = scenario.told.iter().chain(scenario.trace.iter().flatten()).next();
@@ -122,7 +122,8 @@ mod tests {
         validate(parsed, None, &[]).expect("the scenario is valid")
     }
 
-    /// Describes the initial plan for each release, the order of topics, and the first expected verdict.
+    /// Describes a scenario as text for comparison: the initial cluster in each release, the order of topics, and the
+    /// expected result of the first release.
     fn planned(ready: &ValidScenario) -> String {
         let eras = ready.eras.iter().map(|era| format!("{era}: {:?}", plan(ready, era)));
         let cluster = &ready.scenario().cluster;
@@ -130,7 +131,8 @@ mod tests {
         format!("{:?} {topics:?} {:?}", eras.collect::<Vec<_>>(), ready.verdict(first_era(ready)))
     }
 
-    /// Runs the scenario, and returns its hash, event count, verdict and the `sees` notes that did not occur.
+    /// Runs the scenario, and returns the run's hash, event count and result, and the events listed in `sees` that did
+    /// not occur.
     fn outcome(ready: &ValidScenario) -> (u64, u64, Verdict, Vec<String>) {
         let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
         (result.hash, result.events, result.verdict, result.unseen)
@@ -152,7 +154,8 @@ mod tests {
             for other in &others {
                 assert_eq!(planned(other), planned(&as_found), "{}", file.display());
             }
-            // Run a sample of the scenarios, to confirm that equal plans give equal results.
+            // Run a sample of the scenarios, to confirm that the order of JSON keys does not change the result of a
+            // run.
             if index % 12 == 5 {
                 let wanted = outcome(&as_found);
                 for other in &others {

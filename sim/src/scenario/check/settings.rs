@@ -150,8 +150,8 @@ pub fn check(
     Ok(())
 }
 
-/// Client settings that select a protocol which Trial does not implement: the name, the value, the protocol, and the
-/// supported value.
+/// Client settings that select a protocol which Trial does not implement. Each entry has the setting's name, the
+/// unsupported value, the protocol that it selects, and the supported value.
 const LEFT_OUT: [(&str, &str, &str, &str); 2] = [
     ("group.protocol", "consumer", "the group protocol of KIP-848", "classic"),
     ("transaction.two.phase.commit.enable", "true", "two-phase commit (KIP-939)", "false"),
@@ -260,7 +260,7 @@ impl SettingsCheck<'_> {
         result.map(drop).map_err(|error| check.found(ConfigKind::Broker, era, &error, path))
     }
 
-    /// Validates the settings that these steps give.
+    /// Validates the topic and broker settings that these scenario steps set.
     pub fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.settings(self, &path.index(index)))
     }

@@ -1,6 +1,6 @@
 //! Checks the total size of a scenario against [`crate::limits`] before it runs.
 //!
-//! Single numbers are checked by the step or entry that contains them. This module checks the sums.
+//! Each step or entry checks its own numbers. This module checks the totals of partitions, replicas, records and bytes.
 
 use crate::limits::{BYTES, CLIENTS, PARTITIONS, RECORDS, REPLICAS};
 use crate::scenario::cluster::TopicSpec;
@@ -111,13 +111,13 @@ fn add(sum: &mut u64, more: u64, most: u64, what: &str, path: &Path) -> Result<(
 }
 
 impl Size {
-    /// Adds `count` partitions with `factor` replicas each.
+    /// Adds `count` partitions with `factor` replicas each to the scenario's totals.
     pub fn partitions(&mut self, count: u64, factor: u64, path: &Path) -> Result<(), Found> {
         add(&mut self.partitions, count, PARTITIONS as u64, "partitions", path)?;
         add(&mut self.replicas, count.saturating_mul(factor), REPLICAS, "partition replicas", path)
     }
 
-    /// Adds the partitions and replicas of a topic.
+    /// Adds the partitions and replicas of a topic to the scenario's totals.
     pub fn topic(&mut self, spec: &TopicSpec, path: &Path) -> Result<(), Found> {
         let (factor, key) = match &spec.assignment {
             Some(assignment) => (assignment.first().map_or(0, Vec::len), "assignment"),
@@ -126,13 +126,13 @@ impl Size {
         self.partitions(spec.partition_count().max(0) as u64, factor as u64, &path.key(key))
     }
 
-    /// Adds produced records and their bytes.
+    /// Adds produced records and their bytes to the scenario's totals.
     pub fn sent(&mut self, records: u64, bytes: u64, path: &Path) -> Result<(), Found> {
         add(&mut self.records, records, RECORDS, "produced records", path)?;
         add(&mut self.bytes, bytes, BYTES, "produced bytes", path)
     }
 
-    /// Adds the sizes of these steps.
+    /// Adds the partitions, records and bytes of these steps to the scenario's totals.
     pub fn steps(&mut self, steps: &[Step], names: &Names, path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.size(self, names, &path.index(index)))
     }

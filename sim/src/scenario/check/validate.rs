@@ -1,14 +1,15 @@
 //! Validates everything that can be known about a scenario before it runs, so that errors in the file do not surface
 //! during the run.
 //!
-//! 1. Releases and rules: they are known, can run, and appear only once.
-//! 2. Names: every broker, topic, client, record value, property and note that is mentioned exists.
+//! 1. Releases and rule overrides: they are known, can run, and appear only once.
+//! 2. Names: every broker, topic, client, record value, checked property and expected event that is mentioned exists.
 //! 3. The cluster: Kafka would accept the replica assignments.
 //! 4. Steps (`steps`): each verb's arguments are valid.
-//! 5. Settings: they are valid in every release of the verdicts and in the requested release
+//! 5. Settings: they are valid in every release listed in `verdicts` and in the requested release
 //!    ([`crate::scenario::settings`]).
 //!
-//! Only the run can detect a role that no node has when it is used, or a condition that is never met.
+//! Two errors can be detected only during the run: a role such as `leader of orders-0` that no node has when it is
+//! used, and a condition that is never met.
 
 use super::effects;
 use super::members::check_client;
@@ -42,15 +43,17 @@ use std::sync::Arc;
 pub struct ValidScenario {
     /// The parsed scenario with its source text and positions.
     pub parsed: Parsed,
-    /// The names that the scenario defines.
+    /// The names of the nodes, topics and records that the scenario defines.
     pub names: Names,
-    /// The releases of the verdicts, in order, with the rule overrides applied.
+    /// The Kafka releases for which the file gives an expected result (`verdicts`), in order, with the overrides of
+    /// release-dependent rules applied.
     pub eras: Vec<Era>,
-    /// The release that the caller requested, with the rule overrides of the scenario and of the caller applied.
+    /// The Kafka release that the caller requested. The scenario's and the caller's overrides of release-dependent
+    /// rules are applied to it.
     pub asked: Option<Era>,
-    /// The `--set` overrides, as `name=value`. If there are any, the file's verdicts do not apply to the run.
+    /// The `--set` overrides, as `name=value`. If there are any, the file's expected results do not apply to the run.
     pub set: Vec<String>,
-    /// Whether the caller overrides settings or rules. If so, steps are allowed to have no effect.
+    /// Whether the caller overrides settings or release-dependent rules. If so, steps are allowed to have no effect.
     pub is_changed: bool,
     /// Valid Kafka settings in the file that have no effect in the simulation.
     pub unused: Vec<String>,
@@ -71,7 +74,7 @@ impl ValidScenario {
         &self.parsed.scenario
     }
 
-    /// Returns the expected verdict for a release, if the file has one.
+    /// Returns the result that the scenario file expects in a Kafka release, if the file gives one.
     pub fn verdict(&self, era: &Era) -> Option<&Verdict> {
         let index = self.eras.iter().position(|known| known.release == era.release)?;
         Some(&self.scenario().verdicts.0[index].1)
@@ -87,8 +90,8 @@ fn place(parsed: &Parsed, (path, problem): Found) -> Problem {
     problem.at(&parsed.source, parsed.positions.find(&path))
 }
 
-/// Validates a scenario for the releases of its verdicts and for the release `asked`. The rule `overrides` apply to all
-/// of them.
+/// Validates a scenario for the releases listed in its `verdicts` and for the release `asked`. The `overrides` of
+/// release-dependent rules apply to all of these releases.
 ///
 /// # Errors
 /// The first problem in the scenario.
@@ -132,7 +135,7 @@ pub fn validate_with(
         Problem::first_of(all.into_iter().map(fail))
     })?;
     size::check(&scenario, &names).map_err(fail)?;
-    // A scenario without source text is a generated plan, whose steps need not have an effect.
+    // A scenario without source text was generated, and its steps need not have an effect.
     if !parsed.source.text.is_empty() {
         effects::check(&scenario, &names, &known).map_err(fail)?;
     }
@@ -163,8 +166,8 @@ pub fn validate_with(
     }
     let set = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let is_changed = !given.is_empty() || !overrides.is_empty();
-    // Report these only for the release that is shown: a file that covers both ZooKeeper and KRaft has settings for
-    // both.
+    // Report settings of the other cluster type only for the release whose run is printed: a file that covers both
+    // ZooKeeper and KRaft has settings for both.
     if let Some(told) = asked.as_ref().or(known.first()) {
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
@@ -190,8 +193,8 @@ fn node_ids(parsed: &Parsed, names: &Names) -> Result<(), Found> {
         return Ok(());
     };
     let path = Path::default().key("cluster").key("controllers");
-    // A list of the default names parses to the same value as their count, so only the source text shows which form was
-    // used.
+    // A list of the default controller names parses to the same value as the number of controllers, so only the source
+    // text shows which form was used.
     let is_list =
         parsed.source.text.get(parsed.positions.find(&path)).is_some_and(|text| text.starts_with('['));
     let named = if is_list { controllers.apart() } else { &names.controllers };
@@ -239,7 +242,7 @@ fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(
     Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)))
 }
 
-/// Returns the names of all notes that `sees` can list.
+/// Returns the names of all events that a scenario file can require to occur (`sees`).
 pub fn note_names() -> impl Iterator<Item = &'static str> {
     let all = [
         ReplicaNote::NAMES,
@@ -312,7 +315,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
                 }
                 Some(_) => {}
             }
-            // A verdict can have only one batch count.
+            // The expected result for a release can have only one count of lost batches.
             if !lost.insert(if batches.is_some() { "batches" } else { value }) {
                 return Err((path, Problem::new(format!("`{value}` appears twice"))));
             }

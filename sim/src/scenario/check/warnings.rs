@@ -9,14 +9,14 @@ use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
 
 impl ValidScenario {
-    /// Returns warnings for the author: that the file was read in an older format, or that a step or a rule cannot have
-    /// an effect.
+    /// Returns warnings for the author of a scenario file: that the file was read in an older format, or that a step or
+    /// an override of a release-dependent rule cannot have an effect.
     pub fn warnings(&self) -> Vec<String> {
         migration_note(&self.parsed).into_iter().chain(self.idle_step()).chain(self.ignored_rule()).collect()
     }
 
     fn idle_step(&self) -> Option<String> {
-        // A generated plan has no source text, and its steps are not checked for their effect.
+        // A generated scenario has no source text, and its steps are not checked for their effect.
         if self.parsed.source.text.is_empty() {
             return None;
         }

@@ -4,8 +4,8 @@
 //!    Each verb has its own check, which takes a [`Cluster`].
 //! 2. KRaft requires brokers of 3.3.1 or later, and ZooKeeper requires brokers before 4.0.
 //! 3. Clients and brokers must have protocol versions in common.
-//! 4. A setting of the other cluster type is ignored if the file has a verdict for a release that has the setting
-//!    ([`is_of_others`]). Without such a verdict it is an error, like any unknown setting.
+//! 4. A setting of the other cluster type is ignored if the file's `verdicts` lists a release that has the setting
+//!    ([`is_of_others`]). Otherwise the setting is an error, like any unknown setting.
 
 use crate::scenario::eras::{self, has_quorum, of_node};
 use crate::scenario::file::Scenario;
@@ -23,7 +23,7 @@ use kafka::metadata::version::MetadataVersion;
 /// The release and cluster type against which a step or a condition is checked.
 #[derive(Copy, Clone)]
 pub struct Cluster<'a> {
-    /// The release of the run.
+    /// The Kafka release in which the scenario is run.
     pub era: &'a Era,
     /// Whether the cluster uses KRaft instead of ZooKeeper.
     pub has_quorum: bool,
@@ -152,7 +152,7 @@ fn initial_controllers(scenario: &Scenario, names: &Names) -> Result<(), Found> 
     Ok(())
 }
 
-/// Parses the level of a feature from its text in a file.
+/// Parses the level of a KRaft feature, such as `metadata.version`, from its text in a scenario file.
 pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
     features::parse(feature, text).ok_or_else(|| {
         if let Some(problem) = misspelt(feature) {
@@ -166,7 +166,7 @@ pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
     })
 }
 
-/// Returns a problem if the newest release has no feature with this name.
+/// Returns an error for the user if the newest Kafka release has no KRaft feature with this name.
 fn misspelt(feature: &str) -> Option<Problem> {
     let known = features::supported_by(eras::can_run().next_back()?);
     let known = || known.iter().map(|supported| &*supported.name);
@@ -225,7 +225,7 @@ fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> Result<(), F
 }
 
 /// Returns whether a broker setting belongs to the other cluster type (ZooKeeper or KRaft): this release does not have
-/// it, but a release in the file's verdicts does.
+/// the setting, but a release listed in the file's `verdicts` does.
 pub fn is_of_others(scenario: &Scenario, era: &Era, name: &str) -> bool {
     let is_known = |era: &Era| config::default_of(ConfigKind::Broker, era, name).is_some();
     config::counterpart(name).is_some()

@@ -1,5 +1,5 @@
-//! The conditions that `run_until` waits for, `expect` asserts and `when` reacts to. Each has a row in `conditions!`
-//! and an `impl Claim` in the file for its subject.
+//! The conditions that `run_until` waits for, `expect` asserts and `when` reacts to. Each condition has a row in the
+//! `conditions!` macro, and an `impl Claim` in the source file for its subject.
 //!
 //! Like the checkers, conditions observe the cluster from outside: its committed metadata, the brokers' replicas, and
 //! the results that applications received. To add a condition, add its row, and define its argument type and its `impl
@@ -46,8 +46,9 @@ pub(in crate::scenario) trait Claim<Argument> {
         Ok(())
     }
 
-    /// Returns whether the condition currently holds. A role that no node has makes it false and is not an error,
-    /// because `run_until` may be waiting for a node to take that role.
+    /// Returns whether the condition currently holds. If no node has a role that the condition names (such as `leader
+    /// of orders-0`), the condition is false. That is not an error, because `run_until` may be waiting for a node to
+    /// take that role.
     fn holds(argument: &Argument, watch: &Watch<'_>) -> bool;
 
     /// Describes the actual state of everything that the condition refers to.
@@ -174,8 +175,8 @@ conditions! {
 written!(Condition);
 
 impl Condition {
-    /// Returns which parts of the world the condition reads, if `World::version` tracks all of them. Returning `None`
-    /// is always safe.
+    /// Returns which parts of the simulated cluster's state the condition reads, so that it is evaluated again only
+    /// when one of them changes. Returns `None` if `World::version` does not track all of them; `None` is always safe.
     pub(in crate::scenario) fn looks_at(&self) -> Option<LooksAt> {
         match self {
             Condition::Acked(_) | Condition::Failed(_) => Some(LooksAt { answers: true, ..LooksAt::ROLES }),

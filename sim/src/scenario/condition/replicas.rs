@@ -76,8 +76,8 @@ impl ReplicaIs {
         }
     }
 
-    /// Returns which parts of the world the condition reads. `None` if it reads a disk, or state whose changes are not
-    /// tracked.
+    /// Returns which parts of the simulated cluster's state the condition reads. `None` if the condition reads a disk,
+    /// or state whose changes are not tracked.
     pub(super) fn looks_at(&self) -> Option<LooksAt> {
         let offsets = [self.log_start_offset, self.log_end_offset, self.high_watermark];
         let logs = offsets.iter().any(Option::is_some) || self.epochs.is_some();

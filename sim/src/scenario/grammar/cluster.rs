@@ -94,7 +94,7 @@ pub enum Controllers {
     Combined,
 }
 
-/// The value of `controllers` that selects combined nodes.
+/// The value of a scenario's `controllers` key that makes each broker also a KRaft controller.
 const COMBINED: &str = "combined";
 
 /// The id of the first controller if `controllers` is a number.
@@ -331,7 +331,7 @@ impl TopicSpec {
                 "assignment" => tagged::once(&mut spec.assignment, &key, map)?,
                 "partitions" => tagged::once(&mut spec.partitions, &key, map)?,
                 "replication-factor" => tagged::once(&mut spec.replication_factor, &key, map)?,
-                // A likely mistake, because broker settings are nested under `settings`.
+                // A `settings` key in a topic is a likely mistake, because broker settings are nested under that key.
                 "settings" => {
                     let how = "topic settings are not nested; write them next to `partitions`: \"min.insync.replicas\": 2";
                     return Err(A::Error::custom(how));
@@ -400,7 +400,7 @@ impl JsonSchema for TopicSpec {
     }
 }
 
-/// The entry of a producer or a consumer. The client's name determines which of the two it is.
+/// The entry of a producer or a consumer in a scenario file. The client's name determines which of the two it is.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientSpec {
     /// The partitions that are assigned to the consumer at the start of the scenario.
@@ -426,7 +426,8 @@ pub struct ClientSpec {
 }
 
 impl ClientSpec {
-    /// Returns this entry, completed with the defaults in `all`. A consumer with `assign` does not inherit `subscribe`.
+    /// Returns this client entry, completed with the defaults in `all`. A consumer with `assign` does not inherit
+    /// `subscribe`.
     pub fn over(&self, all: &ClientSpec) -> ClientSpec {
         let mut spec = self.clone();
         if spec.assign.is_none() {

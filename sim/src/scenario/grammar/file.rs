@@ -1,8 +1,8 @@
 //! The top-level structure of a scenario file.
 //!
-//! A file is one JSON object with a title and a description, the cluster, the steps, and the expected verdict for each
-//! release. Parsing is strict: an unknown or duplicate key is an error. `trial schema` prints this grammar as a JSON
-//! Schema, generated from these types.
+//! A file is one JSON object with a title and a description, the cluster, the steps, and the expected result for each
+//! Kafka release. Parsing is strict: an unknown or duplicate key is an error. `trial schema` prints this grammar as a
+//! JSON Schema, generated from these types.
 //!
 //! The doc comment of each field is shown to users in the schema and in the reference pages.
 
@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
-/// A scenario: a cluster, the steps to run on it, and the expected verdict for each release.
+/// A scenario: a cluster, the steps to run on it, and the expected result for each Kafka release.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(transform = format::add_to_schema)]
@@ -42,52 +42,52 @@ pub struct Scenario {
     pub read: Vec<String>,
     /// The simulated cluster: its nodes, topics, clients and settings.
     pub cluster: Cluster,
-    /// The seed to use if the command line gives none. Default: 0, which adds no random jitter. Only needed for a
-    /// scenario that was found by exploration and depends on exact timing.
+    /// The random seed to use if the command line gives none. Default: 0, which adds no random jitter. Only needed for
+    /// a scenario that `trial explore` found and that depends on exact timing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
     /// The order in which simultaneous events are processed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ties: Ties,
-    /// Whether this file's seed randomizes how far each process is into its timeouts and periodic tasks at the start.
-    /// Any other seed except 0 always does.
+    /// Whether a run with this file's seed starts each process at a random point of its timeouts and periodic tasks. A
+    /// run with any other seed except 0 always does.
     #[serde(default, skip_serializing_if = "is_default")]
     pub phases: Phases,
-    /// If true, every step is allowed to have no effect. Generated plans set this.
+    /// If true, every step is allowed to have no effect. Generated scenarios set this.
     #[serde(default, skip_serializing_if = "is_default")]
     pub may_miss: bool,
-    /// Overrides of the release's rules: a map from rule name to value.
+    /// Overrides of release-dependent behaviour: a map from rule name to value.
     #[serde(default, skip_serializing_if = "Table::is_empty", serialize_with = "with_original_names")]
     pub rules: Table<String>,
-    /// Properties to check even though the release does not guarantee them yet.
+    /// Correctness properties to check even though the Kafka release does not guarantee them yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub in_force: Vec<String>,
     /// The steps to execute, in order.
     pub steps: Vec<Step>,
-    /// Alternative settings, rules or releases. Each alternative is also run, and a table shows which properties it
-    /// still violates.
+    /// Variations of the scenario with other settings, rule overrides or releases. Each variation is also run, and a
+    /// table shows which properties it still violates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub what_if: Vec<WhatIf>,
-    /// Events that must occur in the release whose story is shown, by note name (`Truncated`).
+    /// Events that must occur in the run that is printed as the story, by note name (such as `Truncated`).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sees: Vec<String>,
-    /// The release whose story is shown. Default: the first release in `trace`, else the newest release with a
-    /// violation or a loss, else the newest release.
+    /// The release whose run is printed as the story. Default: the first release in `trace`, else the newest release
+    /// with a violation or a loss, else the newest release.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
-    /// The releases whose full story is kept as a snapshot. Default: the release whose story is shown. An empty list
-    /// keeps none.
+    /// The releases whose full printed story is kept as a test snapshot. Default: the release whose story is printed.
+    /// An empty list keeps none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace: Option<Vec<String>>,
-    /// The expected verdict for each release. A release line such as `2.8` means its last patch release.
+    /// The expected result for each Kafka release. A release line such as `2.8` means its last patch release.
     pub verdicts: Table<Verdict>,
     /// The first release in which the scenario cannot happen, with the reason: `{ "4.0": "There is no ZooKeeper." }`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub not_since: Table<String>,
 }
 
-/// Writes rule overrides under the rules' original names, so that the text of a plan and its hash do not depend on
-/// which name the caller used.
+/// Serializes overrides of release-dependent rules under the rules' original names, so that the text of a generated
+/// scenario and its hash do not depend on whether the caller used an alias.
 fn with_original_names<S: Serializer>(rules: &Table<String>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(rules.0.iter().map(|(rule, value)| (original_name(rule), value)))
 }
@@ -124,11 +124,11 @@ pub struct Verdict {
     /// All acknowledged records that are lost. Records of a workload have no names and are counted instead
     /// ([`Batches`]).
     pub loses: Vec<String>,
-    /// The accepted risk that explains the loss. A loss without one breaks a guarantee of Kafka.
+    /// The setting or fault under which Kafka allows this loss of records. Any other loss breaks a guarantee of Kafka.
     pub by: Option<DeclaredLoss>,
 }
 
-/// A risk of data loss that the operator has accepted.
+/// A setting or fault under which Kafka allows acknowledged records to be lost.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(remote = "Self")]
 pub enum DeclaredLoss {
@@ -147,7 +147,7 @@ pub enum DeclaredLoss {
 }
 
 impl DeclaredLoss {
-    /// All variants.
+    /// All the settings and faults under which Kafka allows records to be lost.
     pub const ALL: [DeclaredLoss; 4] = [
         DeclaredLoss::UncleanElection,
         DeclaredLoss::AcksNone,
@@ -155,7 +155,7 @@ impl DeclaredLoss {
         DeclaredLoss::PowerLoss,
     ];
 
-    /// Returns the name that scenario files use.
+    /// Returns the name that scenario files use for this allowed cause of data loss.
     pub fn name(self) -> &'static str {
         match self {
             DeclaredLoss::UncleanElection => "unclean-election",
@@ -165,23 +165,24 @@ impl DeclaredLoss {
         }
     }
 
-    /// Returns the variant with this name.
+    /// Returns the allowed cause of data loss with this name.
     pub fn parse(name: &str) -> Option<DeclaredLoss> {
         DeclaredLoss::ALL.into_iter().find(|loss| loss.name() == name)
     }
 }
 
-/// An entry of `loses` that counts the unnamed batches of a workload: `"19 batches"`, or `"batches"` for any number.
+/// An entry in a result's list of lost records (`loses`) that counts the lost batches of generated records: `"19
+/// batches"`, or `"batches"` for any number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Batches {
-    /// Exactly this many batches, at least one.
+    /// Exactly this many batches are lost, at least one.
     Count(u64),
-    /// One or more batches.
+    /// One or more batches are lost.
     Some,
 }
 
 impl Batches {
-    /// Parses an entry of `loses`. Returns `None` if the entry is the name of a record.
+    /// Parses a batch count in the list of lost records (`loses`). Returns `None` if the entry is the name of a record.
     pub fn parse(text: &str) -> Option<Batches> {
         match text.split_once(' ') {
             None => (text == "batches").then_some(Batches::Some),
@@ -193,7 +194,7 @@ impl Batches {
         }
     }
 
-    /// Formats a number of batches as an entry of `loses`.
+    /// Formats a number of lost batches as an entry in the list of lost records (`loses`).
     pub fn entry(count: u64) -> String {
         if count == 1 { "1 batch".to_owned() } else { format!("{count} batches") }
     }
@@ -208,8 +209,8 @@ impl Batches {
 }
 
 impl Scenario {
-    /// Returns the timer phases for a run with this seed. Any seed other than 0 and the file's own seed randomizes
-    /// them.
+    /// Returns whether timers start at random offsets in a run with this seed. They do for any seed other than 0 and
+    /// the file's own seed, for which the file's `phases` decides.
     pub fn phases_from(&self, seed: u64) -> Phases {
         if seed == 0 || self.seed == Some(seed) { self.phases } else { Phases::Drawn }
     }
@@ -221,7 +222,7 @@ impl Verdict {
         *self == Verdict::default()
     }
 
-    /// Describes the lost records and the accepted risk that explains the loss. `None` if nothing is lost.
+    /// Describes the lost records, and the setting or fault that allows the loss. `None` if nothing is lost.
     pub fn losses(&self) -> Option<String> {
         let by = self.by.map_or(String::new(), |by| format!(" by {}", by.name()));
         (!self.loses.is_empty()).then(|| format!("loses {}{by}", self.loses.join(", ")))
@@ -233,7 +234,8 @@ impl Verdict {
     }
 }
 
-/// The text that is printed for the verdict `"holds"`. It avoids claiming that the cluster worked.
+/// The text that is printed for a run without violations or losses (`"holds"`). The text avoids claiming that the
+/// cluster worked.
 pub const NOTHING_BROKEN: &str = "no promise was broken";
 
 impl fmt::Display for Verdict {
@@ -257,7 +259,7 @@ pub(in crate::scenario) struct Broken {
     /// All acknowledged records that are lost.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::scenario) loses: Vec<String>,
-    /// The accepted risk that explains the loss.
+    /// The setting or fault under which Kafka allows this loss of records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(in crate::scenario) by: Option<DeclaredLoss>,
 }
@@ -349,8 +351,8 @@ pub fn schema() -> String {
     serde_json::to_string_pretty(&schema).expect("a schema is JSON") + "\n"
 }
 
-/// Returns the schema without alternative spellings: numbers and booleans have no quotes, and keywords are
-/// case-sensitive. Words with two names are listed under both.
+/// Returns the JSON Schema of scenario files without alternative spellings: numbers and booleans have no quotes, and
+/// keywords are case-sensitive. Keywords that have an alias are listed under both names.
 pub(in crate::scenario) fn strict_schema() -> serde_json::Value {
     let mut schema = schemars::schema_for!(Scenario).to_value();
     aliases::add_to_schema(&mut schema);

@@ -37,7 +37,8 @@ impl CommitsWord {
     }
 }
 
-/// Returns the application's current behaviour `now`, with the values that the file gives applied to it.
+/// Returns how a consumer's application processes records: its current behaviour `now`, overridden by the processing
+/// time and commit mode that the scenario file gives.
 pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Processing) -> Processing {
     Processing {
         per_record: each.map_or(now.per_record, |Span(each)| each),
@@ -46,7 +47,7 @@ pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Process
     }
 }
 
-/// Describes how an application processes records and commits, for the story.
+/// Describes how an application processes records and commits, for the printed story of the run.
 pub fn in_words(processing: Processing) -> String {
     let work = match processing.per_record {
         Micros(0) => "processes records instantly".to_owned(),
@@ -145,8 +146,8 @@ pub struct ResultsAre {
     pub group: String,
     /// The record's key, or its value if it has no key.
     pub of: String,
-    /// The number of results. Each time an application processes the record counts as one result, but all applications
-    /// with `once_per_key` together count as one.
+    /// How often the record was processed. Each time an application processes the record counts once, but all
+    /// applications with `once_per_key` together count once.
     pub count: usize,
 }
 

@@ -13,7 +13,7 @@ use serde::ser::{Serialize, Serializer};
 use std::fmt;
 
 impl Step {
-    /// Returns the step without its `may_miss` wrapper.
+    /// Returns the step without the wrapper that allows it to have no effect (`may_miss`).
     pub fn bare(&self) -> &Step {
         match self {
             Step::MayMiss(step) => step.bare(),
@@ -61,7 +61,7 @@ impl<'de> de::Deserialize<'de> for Step {
 
 impl Serialize for Step {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        /// Serializes a verb and its argument with the derived implementation.
+        /// Serializes a scenario step's verb and argument with the derived `Serialize` implementation.
         struct Bare<'a>(&'a Step);
         impl Serialize for Bare<'_> {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -81,7 +81,7 @@ impl Span {
         loop {
             let (number, after) = split_while(rest, |c| c.is_ascii_digit() || c == '.');
             let (name, after) = split_while(after, char::is_alphabetic);
-            // Each unit is smaller than the one before it: `1s1s` and `30m1h` are mistakes.
+            // Each unit in a duration must be smaller than the one before it: `1s1s` and `30m1h` are mistakes.
             let unit = UNITS.iter().find(|(unit, names)| *unit < last_unit && names.contains(&name));
             let (unit, (digits, scale)) =
                 unit.map(|(unit, _)| *unit).zip(decimal(number)).ok_or_else(not_a_span)?;
@@ -254,7 +254,7 @@ impl fmt::Display for Destination {
     }
 }
 
-/// A reference to a node: its name, or a role that is resolved to a node when it is used.
+/// A reference to a node: its name, or a role such as `leader of orders-0` that is resolved to a node when it is used.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Role {
     /// A node by name: `broker-1`, `zookeeper`, `producer-1`.
@@ -279,7 +279,7 @@ from_text!(Role, "a node such as \"broker-1\" or a role such as \"leader of orde
 });
 
 impl Role {
-    /// Parses a role or a node name.
+    /// Parses a node name, or a role such as `leader of orders-0`.
     pub fn parse(text: &str) -> Result<Role, String> {
         let lower = text.to_ascii_lowercase();
         if let Some((part, of)) = lower.split_once(" of ") {

@@ -1,5 +1,5 @@
-//! Helpers for verbs that execute a step: resolving a role to a node, checking that node's status, and adding a heading
-//! to the story.
+//! Helpers for executing a scenario step: resolving a role such as `leader of orders-0` to a node, checking that node's
+//! status, and adding a heading to the printed story of the run.
 //!
 //! A step takes no virtual time; its effects unfold during later steps that wait. Only operator commands wait for their
 //! response (`operate`).
@@ -16,13 +16,13 @@ use kafka::ids::NodeId;
 
 /// The location in the scenario file of the step that is being executed.
 pub struct At<'a> {
-    /// The path of the step.
+    /// The JSON path of the step in the scenario file.
     pub step: &'a Path,
-    /// The verb of the step.
+    /// The verb of the scenario step, such as `kill`.
     pub verb: &'static str,
-    /// The path of the step's argument.
+    /// The JSON path of the step's argument in the scenario file.
     pub argument: Path,
-    /// Whether a trigger executes the step. No virtual time passes inside a trigger.
+    /// Whether the step is executed by a trigger (`when`). No virtual time passes inside a trigger.
     pub in_trigger: bool,
 }
 
@@ -34,18 +34,18 @@ impl<'a> At<'a> {
 }
 
 impl Runner<'_> {
-    /// Starts a new section of the story under the heading `text`.
+    /// Starts a new section in the printed story of the run, under the heading `text`.
     pub fn heading(&mut self, text: &str) {
         let now = self.world.now();
         self.world.recorder.step(now, text);
     }
 
-    /// Returns a read-only view of the world.
+    /// Returns a read-only view of the simulated cluster.
     pub fn look(&self) -> Look<'_> {
         Look(&self.world)
     }
 
-    /// The machine of a node.
+    /// Returns the simulated machine on which a node runs.
     pub fn machine(&self, node: NodeId) -> &Machine {
         &self.world.kernel.machines[usize::from(node.0)]
     }
@@ -55,7 +55,8 @@ impl Runner<'_> {
         self.look().find(role).ok()
     }
 
-    /// Returns the node that currently has `role`, and the name that the story uses for it.
+    /// Returns the node that currently has `role`, and the name under which the printed story of the run shows that
+    /// node.
     pub fn find(&self, role: &Role, path: &Path) -> Result<(NodeId, String), Stop> {
         let node = self.look().find(role).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
         let name = self.world.nodes.name(node);

@@ -1,9 +1,9 @@
-//! Cluster startup before the story: starts the brokers, creates the topics and waits for leaders.
+//! Cluster startup before a scenario's first step: starts the brokers, creates the topics and waits for leaders.
 //!
 //! 1. Wait until every broker is registered and there is an active controller.
 //! 2. Create the topics one at a time, as the admin tools of the release do.
 //! 3. Wait until every partition has its preferred leader and a full ISR, and every other replica is a follower.
-//! 4. Wait one more second for messages in flight, then until the next round time, at which the story starts.
+//! 4. Wait one more second for messages in flight, then until the next multiple of 5 s, when the first step runs.
 
 use super::{Runner, Stop, Unmet};
 use crate::kernel::changes::LooksAt;
@@ -18,11 +18,11 @@ use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::cell::Cell;
 
-/// The timeout of each startup phase.
+/// The timeout of each wait during cluster startup.
 const PATIENCE: Micros = Micros(120_000_000);
 /// The extra wait for messages in flight after the cluster is ready.
 const SETTLE: Micros = Micros(1_000_000);
-/// The story starts at a multiple of this many microseconds.
+/// A scenario's first step runs at a virtual time that is a multiple of this many microseconds.
 const ROUND: u64 = 5_000_000;
 
 impl Runner<'_> {
@@ -43,7 +43,7 @@ impl Runner<'_> {
             active && brokers.iter().all(|broker| look.is_registered(*broker))
         })?;
         let operator = self.operator;
-        self.boot_until("the operator is up", &cluster, &|runner| Look(&runner.world).runs(operator))?;
+        self.boot_until("the admin client is up", &cluster, &|runner| Look(&runner.world).runs(operator))?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
             let path = cluster.key("topics").key(topic);
             self.operate(create_topic(topic, &ready.names.with_defaults(spec)), &path)?;

@@ -1,9 +1,9 @@
 //! Resource limits of a run. A run that reaches a limit stops and reports which one.
 //!
 //! Memory is estimated from the simulation's own state, so that a run stops at the same event on every machine. The
-//! estimate covers the contents of disks, records buffered in producers, and a fixed size for each tracked batch, send
-//! and story line. It is close to the real memory use, but higher when records are large, because replicas share their
-//! bytes.
+//! estimate covers the contents of disks, records buffered in producers, and a fixed size for each tracked batch,
+//! producer send request and line of output. The estimate is close to the real memory use, but higher when records are
+//! large, because replicas share their bytes.
 
 use super::{Runner, Stop, Unmet};
 use crate::checkers::history::CommittedLog;
@@ -41,9 +41,9 @@ const MEMORY_CHECK_INTERVAL: u64 = 4096;
 
 /// The estimated bytes of one batch's entry in a list kept by the checkers or by a broker.
 const BATCH: u64 = 64;
-/// The estimated bytes needed to track one send.
+/// The estimated memory, in bytes, that the checkers need to track one send request of an application to its producer.
 const SEND: u64 = 400;
-/// The estimated bytes of one story line.
+/// The estimated memory, in bytes, of one line in the printed story of a run.
 const LINE: u64 = 500;
 
 impl Runner<'_> {
@@ -59,11 +59,11 @@ impl Runner<'_> {
     fn count_budget(&self, path: &Path) -> Result<(), Stop> {
         let Budget { events, time, bytes } = self.budget;
         let spent = if self.world.events() >= events {
-            format!("the run has spent its budget of {events} events")
+            format!("the run has reached its limit of {events} events")
         } else if self.world.now() >= Time::ZERO + time {
-            format!("the run has spent its budget of {} s of virtual time", time.0 / 1_000_000)
+            format!("the run has reached its limit of {} s of virtual time", time.0 / 1_000_000)
         } else if is_memory_check_due(&self.world) && held(&self.world) > bytes {
-            format!("the run has spent its budget of {} MB of memory", bytes >> 20)
+            format!("the run has reached its limit of {} MB of memory", bytes >> 20)
         } else {
             return Ok(());
         };
@@ -128,14 +128,14 @@ mod tests {
         let run = |bytes, record| {
             let budget = Budget { bytes, events: 20_000, ..Budget::default() };
             let result = run_within(&ready, first_era(&ready), 0, record, budget).expect("it can be run");
-            (result.unmet.expect("a budget is spent").what, result.events)
+            (result.unmet.expect("the run reaches a limit").what, result.events)
         };
-        let memory = "the run has spent its budget of 1 MB of memory";
+        let memory = "the run has reached its limit of 1 MB of memory";
         let (what, events) = run(1 << 20, false);
         assert_eq!(what, memory);
         let (what, with_story) = run(1 << 20, true);
         assert_eq!(what, memory);
         assert!(with_story <= events, "a story counts, too: {with_story} of {events}");
-        assert_eq!(run(1 << 30, false).0, "the run has spent its budget of 20000 events");
+        assert_eq!(run(1 << 30, false).0, "the run has reached its limit of 20000 events");
     }
 }

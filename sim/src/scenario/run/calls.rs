@@ -4,10 +4,10 @@ use kafka::command::{ClientError, TransactionCall};
 use kafka::ids::NodeId;
 use std::collections::BTreeMap;
 
-/// The result of a call: `None` while it is pending, then success or an exception.
+/// The result of a call on a transactional producer: `None` while it is pending, then success or an exception.
 pub type Outcome = Option<Result<(), ClientError>>;
 
-/// The last call of each kind, by producer.
+/// The last transactional call of each kind (such as `commitTransaction`) on each producer.
 #[derive(Clone, Default, Debug)]
 pub struct Calls {
     count: u64,
@@ -15,13 +15,13 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// Records that an application made a call.
+    /// Records that an application made a call on a transactional producer.
     pub fn made(&mut self, by: NodeId, call: TransactionCall) {
         self.count += 1;
         self.last.insert((by, call), (self.count, None));
     }
 
-    /// Records the result of a call.
+    /// Records the result of a call on a transactional producer.
     pub fn returned(&mut self, by: NodeId, call: TransactionCall, result: Result<(), ClientError>) {
         let number = self.last.get(&(by, call)).map_or(0, |(number, _)| *number);
         self.last.insert((by, call), (number, Some(result)));

@@ -1,14 +1,17 @@
-//! Reruns a scenario in its other eras when a step had no effect or an expected note is missing in this era.
+//! Reruns a scenario in its other Kafka releases when, in this release, a step had no effect or an expected event did
+//! not occur.
 
 use super::{Budget, RunResult, Unmet, run_within};
 use crate::scenario::compare::fits;
 use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 
-/// Why a step without effect does not fail a run. This text is the last line of [`Unmet::instead`] for such a step.
-pub(in crate::scenario) const ONLY_A_WARNING: &str = "the file still gets the violation that it expects";
+/// The message that explains why a step without effect is only a warning. It is the last line of [`Unmet::instead`] for
+/// such a step.
+pub(in crate::scenario) const ONLY_A_WARNING: &str = "the scenario still produces its expected violation";
 
-/// Removes from `result` the failures that a run in another era excuses.
+/// Removes from `result` the reports of steps without effect and of missing events, if runs in the scenario's other
+/// releases show that they are not mistakes.
 pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     excuse_by_other_eras(ready, era, seed, result);
     warn_if_violated(ready, era, seed, result);
@@ -17,8 +20,9 @@ pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, resu
     }
 }
 
-/// Excuses steps that had no effect in this era but have one in another era of the verdicts. For example, a step that
-/// guards against the behaviour of some releases has no effect in the others. The verdict still lists such steps.
+/// Accepts steps that had no effect in this release but have one in another release listed in `verdicts`. For example,
+/// a step that guards against the behaviour of some releases has no effect in the others. The report of the run still
+/// lists such steps.
 fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     let others = ready.eras.iter().filter(|other| result.in_vain && other.release != era.release);
     for other in others.collect::<Vec<_>>() {
@@ -41,8 +45,9 @@ fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mu
     }
 }
 
-/// Turns steps without effect into warnings if the file expects a violation and gets it: such a file cannot have passed
-/// by testing nothing. The violation may be that of another era, unless this era expects one itself.
+/// Turns steps without effect into warnings if the scenario file expects a property violation and the run produces it:
+/// such a file cannot have passed by testing nothing. The violation may occur in another release, unless the file
+/// expects one in this release.
 fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     if !result.in_vain {
         return;
@@ -60,7 +65,8 @@ fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut Ru
     }
 }
 
-/// Whether any era whose verdict is a violation or a loss runs to its end with that verdict.
+/// Returns whether, in any release for which the file expects a violation or a loss, the scenario runs to its end with
+/// that result.
 pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u64) -> bool {
     ready.eras.iter().any(|era| {
         let Some(verdict) = ready.verdict(era).filter(|verdict| !verdict.holds()) else { return false };
@@ -70,8 +76,8 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u
     })
 }
 
-/// Returns whether all notes listed in `sees` occur in another era of the verdicts. Always false if the file names the
-/// era of its story (`told`).
+/// Returns whether all events listed in `sees` occur in another release listed in `verdicts`. Always false if the file
+/// names the release whose run is printed (`told`).
 fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);

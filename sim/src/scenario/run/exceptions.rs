@@ -4,7 +4,7 @@ use kafka::command::ClientError;
 use kafka::era::{Era, RELEASES, Release};
 use kafka::error::KafkaError;
 
-/// Returns the class name of the exception that a client of `era` throws for `error`.
+/// Returns the class name of the exception that a client of the release `era` throws for `error`.
 pub(crate) fn class(error: ClientError, era: &Era) -> String {
     match error {
         ClientError::TimedOut => "TimeoutException".to_owned(),
@@ -16,7 +16,7 @@ pub(crate) fn class(error: ClientError, era: &Era) -> String {
     }
 }
 
-/// Returns the exception class that Kafka's `Errors` enum maps a protocol error to in `era`.
+/// Returns the exception class that Kafka's `Errors` enum maps a protocol error to in the release `era`.
 fn class_of(error: KafkaError, era: &Era) -> String {
     /// Up to 2.6, a stale producer epoch always meant that another producer had fenced this one.
     const STALE_EPOCH: &[(Release, &str)] = &[
@@ -36,7 +36,9 @@ fn class_of(error: KafkaError, era: &Era) -> String {
         KafkaError::DuplicateSequenceNumber => "DuplicateSequenceException",
         KafkaError::InvalidProducerIdMapping => "InvalidPidMappingException",
         KafkaError::InvalidTransactionTimeout => "InvalidTxnTimeoutException",
-        KafkaError::InvalidProducerEpoch => *era.release.look_up(STALE_EPOCH).expect("a first one is listed"),
+        KafkaError::InvalidProducerEpoch => {
+            *era.release.look_up(STALE_EPOCH).expect("the table has an entry for the oldest release")
+        }
         other => return derive_class_name(other),
     };
     odd.to_owned()
@@ -54,7 +56,7 @@ fn derive_class_name(error: KafkaError) -> String {
 
 /// Returns the sorted names of all exception classes in the newest release.
 pub(crate) fn classes() -> Vec<String> {
-    let era = Era::of(*RELEASES.last().expect("Kafka was released"));
+    let era = Era::of(*RELEASES.last().expect("the list of releases is not empty"));
     let others = [
         ClientError::TimedOut,
         ClientError::Disconnected,

@@ -1,12 +1,12 @@
 //! Forks: snapshots of a run that can be resumed any number of times, also by another scenario with the same initial
 //! steps.
 //!
-//! A fork is taken before a step, or during a step that waits. Resuming it gives the same hash as the original run. The
-//! shrinker's candidates share most steps with their parent plan, and resume at the first difference. `trial why`
-//! resumes forks with other seeds to explore alternative outcomes.
+//! A fork is taken before a step, or during a step that waits. Resuming it gives the same hash as the original run.
+//! When a failing scenario is shrunk, each smaller candidate shares most steps with it, and resumes at the first
+//! difference. `trial why` resumes forks with other seeds to explore alternative outcomes.
 //!
-//! A fork cannot be resumed with a different cluster, seed, era or set of clients, because these change the world from
-//! the first event on ([`Fork::fits`]).
+//! A fork cannot be resumed with a different cluster, seed, Kafka release or set of clients, because these change the
+//! simulation from the first event on ([`Fork::fits`]).
 
 use super::groups::Applications;
 use super::operate::Order;
@@ -27,14 +27,14 @@ use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeSet, VecDeque};
 
-/// Which forks a run keeps.
+/// Which snapshots ([`Fork`]) a run keeps of itself, so that it can be resumed from them.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Keep {
-    /// Keep no forks.
+    /// Keep no snapshots of the run.
     Nothing,
-    /// Keep a fork before each step, and one after the last step.
+    /// Keep a snapshot of the run before each step, and one after the last step.
     Steps,
-    /// During steps that wait, keep a fork at this interval of events.
+    /// During steps that wait, keep a snapshot of the run each time this many events have been processed.
     Events(u64),
 }
 
@@ -61,23 +61,23 @@ pub struct Fork {
     unmet: BTreeSet<String>,
 }
 
-/// Options for running a plan with [`go`].
+/// Options for running a generated scenario with [`go`].
 pub struct Going<'a> {
-    /// Whether to record the story.
+    /// Whether to record the events of the run, so that they can be printed.
     pub record: bool,
-    /// Whether to count notes even if the story is not recorded.
+    /// Whether to count the events that nodes report, even if the events are not recorded for printing.
     pub count_notes: bool,
     /// The resource limits of the run.
     pub budget: Budget,
-    /// Whether to skip unmet conditions, in addition to steps that cannot be executed.
+    /// Whether to skip steps whose condition is not met, in addition to steps that cannot be executed.
     pub forgiving: bool,
-    /// The fork to resume, or `None` to run from the start.
+    /// The snapshot of an earlier run to resume, or `None` to run from the start.
     pub from: Option<&'a Fork>,
     /// A new seed to use from the starting point on.
     pub reseed: Option<u64>,
-    /// Which forks to keep.
+    /// Which snapshots of the run to keep for resuming it later.
     pub keep: Keep,
-    /// A callback that observes the world after every event.
+    /// A callback that observes the simulated cluster after every event.
     pub onlooker: Option<Onlooker<'a>>,
 }
 
@@ -96,7 +96,7 @@ impl Default for Going<'_> {
     }
 }
 
-/// The outcome of running a plan with [`go`].
+/// The outcome of running a generated scenario with [`go`].
 pub struct Gone {
     /// The result of the run.
     pub result: RunResult,
@@ -104,11 +104,11 @@ pub struct Gone {
     pub realised: Scenario,
     /// The paths of the steps that were skipped because their condition was not met.
     pub unmet: BTreeSet<String>,
-    /// The forks requested by [`Going::keep`].
+    /// The snapshots of the run that [`Going::keep`] requested.
     pub forks: Vec<Fork>,
 }
 
-/// Runs a plan from the start or from a fork, skipping steps that cannot be executed.
+/// Runs a generated scenario from the start or from a snapshot ([`Fork`]), skipping steps that cannot be executed.
 ///
 /// # Panics
 /// If the fork does not fit the scenario (see [`Fork::fits`]).
@@ -144,9 +144,9 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
 }
 
 impl Fork {
-    /// Returns whether `other` can resume this fork, which was taken from `of`. Both scenarios must have the same
-    /// cluster, the same steps up to the fork, and the same kinds of tracked conditions. The caller must also use the
-    /// same seed and era.
+    /// Returns whether the scenario `other` can resume this snapshot, which was taken from a run of the scenario `of`.
+    /// Both scenarios must have the same cluster, the same steps up to the snapshot, and the same kinds of tracked
+    /// conditions. The caller must also use the same seed and Kafka release.
     pub fn fits(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -161,13 +161,13 @@ impl Fork {
             && watched(a) == watched(b)
     }
 
-    /// Returns whether `condition` holds at this fork.
+    /// Returns whether `condition` holds in this snapshot of the run.
     pub fn holds(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)
     }
 
-    /// Creates a runner that resumes from this fork.
+    /// Creates a runner that resumes the run from this snapshot.
     fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
         let Fork { waits_until, quiet, quiet_since, violations_recorded, .. } = *self;
@@ -208,8 +208,8 @@ impl Fork {
 }
 
 impl Runner<'_> {
-    /// Runs the remaining steps, starting at index `from`. First finishes the wait of that step, if the fork was taken
-    /// during it.
+    /// Runs the remaining steps, starting at index `from`. If the snapshot was taken while that step was waiting, first
+    /// finishes the wait.
     fn rest(&mut self, from: usize) -> Result<(), Stop> {
         let Some(until) = self.waits_until else { return self.steps(from) };
         let ready = self.ready;

@@ -1,6 +1,6 @@
 //! Consumer groups in a run: the instructions given to consumer applications, and queries about the state of a group.
 //!
-//! 1. A consumer with a `group.id` subscribes when the story starts, if its client entry says so, or in a step. A
+//! 1. A consumer with a `group.id` subscribes when the scenario starts, if its client entry says so, or in a step. A
 //!    restarted application subscribes again, or assigns its partitions again, as a real program would.
 //! 2. The state of a group is read from its coordinator: the leader of the group's partition of `__consumer_offsets`.
 
@@ -52,7 +52,8 @@ impl Applications {
 }
 
 impl Runner<'_> {
-    /// Starts a client's application as its entry in the scenario file specifies. Called when the story starts.
+    /// Starts a client's application as its entry in the scenario file specifies. Called before the scenario's first
+    /// step.
     pub(in crate::scenario) fn begin_application(&mut self, node: NodeId, spec: &ClientSpec) {
         let first = Processing {
             threads: spec.threads.unwrap_or_default(),
@@ -148,7 +149,7 @@ impl Runner<'_> {
 }
 
 impl Watch<'_> {
-    /// Returns how many results a group's applications have produced for a record.
+    /// Returns how often the applications of a consumer group have processed a record.
     pub(in crate::scenario) fn results_of(&self, results: &ResultsAre) -> usize {
         let (mut count, mut in_table) = (0, false);
         for (index, slot) in self.world.nodes.slots.iter().enumerate() {

@@ -1,13 +1,13 @@
 //! Detects steps that had no effect, so that a test cannot pass without doing what its file describes.
 //!
-//! 1. Before a step is executed, `Verb::idle` checks whether it would change anything at that moment.
+//! 1. Before a step is executed, `Verb::idle` checks whether the step would change anything at that time.
 //! 2. Other requirements are checked later ([`Needs`]). Time must pass after the step, while the target process runs
-//!    and before another step undoes it. A message rule must match a message, a faulty disk must be used, and a trigger
-//!    must fire.
-//! 3. A step without effect makes the run "not reached", and is reported with its location. `may_miss` allows such a
-//!    step.
+//!    and before another step undoes it. A `hold`, `delay` or `drop` must match a message, a faulty disk must be used,
+//!    and a trigger must fire.
+//! 3. A step without effect fails the run (as "not reached"), and is reported with its location. `may_miss` allows such
+//!    a step.
 //!
-//! Generated plans and lenient runs are not checked.
+//! Generated scenarios, and runs that skip impossible steps, are not checked.
 
 use super::operate::Order;
 use super::watch::asks_for_illegal_state;
@@ -34,7 +34,7 @@ pub(in crate::scenario) struct InVain {
     missed: Vec<Miss>,
     /// Pending transactional calls, oldest first: the producer, the call, and the step if it must have an effect.
     calls: Vec<(NodeId, TransactionCall, Option<StepLocation>)>,
-    /// The number of link watches registered so far.
+    /// The number of watches that were set on network links so far, to detect whether any message uses those links.
     watches: u32,
     /// Whether the scenario has a condition on `IllegalStateException`. Computed on first use.
     is_about_illegal_state: Option<bool>,
@@ -52,23 +52,24 @@ struct Open {
 /// The requirement that must be met for a step to have an effect.
 #[derive(Clone, PartialEq)]
 pub(in crate::scenario) enum Needs {
-    /// Virtual time must pass.
+    /// The step has an effect only if virtual time passes.
     Time,
-    /// Virtual time must pass while this process is paused.
+    /// The step has an effect only if virtual time passes while this process is paused.
     Standstill(NodeId),
-    /// This process must run. The command is lost if the process dies first.
+    /// The step has an effect only if this process runs. The step's command is lost if the process dies first.
     Process(NodeId),
-    /// A process must run on this machine.
+    /// The step has an effect only if a process runs on this machine.
     Machine(NodeId),
     /// A process on this machine must hit the disk fault. The number is the count of such hits before the step.
     Disk(NodeId, u64),
-    /// This message rule must match a message.
+    /// This message filter of a `hold`, `delay` or `drop` step must match a message.
     Message(MessageRuleId),
-    /// A message must be sent on one of these links. The number identifies the watch on the links.
+    /// A message must be sent on one of these network links. The number identifies the watch that detects such a
+    /// message.
     Links(u32, Vec<(NodeId, NodeId)>),
-    /// One of these applications must process a record.
+    /// The step has an effect only if one of these consumer applications processes a record.
     Work(Vec<NodeId>),
-    /// One of these applications must receive a record.
+    /// The step has an effect only if one of these consumer applications receives a record.
     Input(Vec<NodeId>),
     /// The step can no longer have an effect, because this process died too soon.
     Gone(NodeId),
@@ -80,7 +81,7 @@ impl Needs {
         Needs::Links(0, links)
     }
 
-    /// Returns the process that this requirement refers to, if any.
+    /// Returns the process that must run, or stay paused, for the step to have an effect, if there is one.
     fn target(&self) -> Option<NodeId> {
         match self {
             Needs::Standstill(node) | Needs::Process(node) | Needs::Machine(node) => Some(*node),
@@ -134,7 +135,7 @@ impl InVain {
         }
     }
 
-    /// Updates the pending steps with a result that a client delivered to its application.
+    /// Updates the steps whose effect is not confirmed yet with a result that a client delivered to its application.
     #[inline]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
@@ -158,8 +159,8 @@ impl InVain {
     }
 }
 
-/// Returns whether all steps of a scenario are allowed to have no effect: the file sets `may_miss`, or it is a plan
-/// saved by a version of `explore` that did not write `may_miss`.
+/// Returns whether all steps of a scenario are allowed to have no effect: the file sets `may_miss`, or it is a
+/// generated scenario saved by a version of `trial explore` that did not write `may_miss`.
 pub(in crate::scenario) fn may_miss(scenario: &Scenario) -> bool {
     let is_found = |line: &String| line.starts_with("trial replay era=");
     scenario.may_miss || scenario.ties == Ties::Drawn && scenario.about.first().is_some_and(is_found)
@@ -208,7 +209,7 @@ impl Runner<'_> {
         });
     }
 
-    /// Checks and stops tracking the pending steps whose requirement matches `ends`.
+    /// Stops tracking the steps whose requirement for an effect matches `ends`, and reports those that had no effect.
     pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
         self.check_pending(in_vain, |open| ends(&open.needs));
     }
@@ -226,7 +227,7 @@ impl Runner<'_> {
     fn why(&self, open: &Open) -> Option<String> {
         let network = &self.world.kernel.network;
         let name = |node: &NodeId| self.world.nodes.name(*node);
-        // A process that starts uses its disk at once.
+        // A process that starts uses its disk at once, so it can hit a disk fault before any time has passed.
         let was_felt =
             matches!(open.needs, Needs::Disk(node, before) if self.world.disk(node).felt() > before);
         if was_felt {
@@ -250,7 +251,7 @@ impl Runner<'_> {
                 .is_silent(*watch)
                 .then(|| "no message was sent on those links in the meantime".to_owned()),
             Needs::Work(_) => Some("no application processed a record after it".to_owned()),
-            Needs::Input(_) => Some("no instance received a record".to_owned()),
+            Needs::Input(_) => Some("no instance of the application received a record".to_owned()),
         }
     }
 
@@ -303,8 +304,8 @@ impl Runner<'_> {
         Err(Stop::Unmet(first))
     }
 
-    /// Returns the failure for a trigger that has not fired by the end of the run. If its `within` limit has expired,
-    /// the story reports that instead.
+    /// Returns the failure for a trigger (`when`) that has not fired by the end of the run. If its `within` limit has
+    /// expired, the printed story of the run reports that instead.
     fn never_fired(&mut self, trigger: &Trigger) -> Option<Miss> {
         let Trigger { when, path, due, may_miss, .. } = trigger;
         let condition = &when.condition;

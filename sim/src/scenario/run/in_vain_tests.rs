@@ -29,7 +29,8 @@ fn result(text: &str) -> RunResult {
     run(&ready, &ready.eras[0], 0, true).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
-/// Returns the line and reason of each step without effect. A `!` marks those that validation finds before the run.
+/// Returns the line number and reason of each step without effect. A `!` marks the steps that validation finds before
+/// the run.
 fn told(steps: &[&str]) -> Vec<String> {
     let text = file(steps, "");
     if let Err(problem) = ready(&text) {
@@ -49,7 +50,7 @@ const SECOND: &str = r#"{ "run_for": "1s" }"#;
 #[test]
 fn steps_without_effect_are_reported() {
     for (steps, wanted) in [
-        // What is never carried out.
+        // Steps that are never carried out.
         (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends before"),
         (
             vec![SECOND, r#"{ "consume": { "from": "orders-0", "by": "consumer-2" } }"#],
@@ -92,7 +93,7 @@ fn steps_without_effect_are_reported() {
             ],
             "3 `produce` had no effect: producer-1 did not run after it",
         ),
-        // Triggers.
+        // Triggers (`when`) that have no effect.
         (
             vec![r#"{ "when": { "not": { "alive": "broker-1" }, "do": [{ "kill": "broker-2" }] } }"#, SECOND],
             "2 `when` had no effect: the condition never held: broker-1 is down",
@@ -108,7 +109,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "when": { "alive": "broker-1", "do": [{ "delete_znode": "/nowhere" }] } }"#, SECOND],
             "2 `delete_znode` had no effect: refused with",
         ),
-        // Messages.
+        // Steps that hold, delay or drop messages without effect.
         (
             vec![r#"{ "drop": { "api": "DeleteRecords" } }"#, SECOND],
             "2 `drop` had no effect: no message matched",
@@ -122,7 +123,7 @@ fn steps_without_effect_are_reported() {
             "2 `delay` had no effect: no message matched",
         ),
         (vec![r#"{ "release": "all" }"#, SECOND], "!2 there is nothing to release"),
-        // Links.
+        // Steps on network links that have no effect.
         (
             vec![r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#, SECOND],
             "!2 no step cuts the link between broker-0 and broker-1",
@@ -160,7 +161,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "reset": { "between": ["producer-1", "consumer-2"] } }"#, SECOND],
             "2 `reset` had no effect: the two nodes have no open connection",
         ),
-        // Machines and operators.
+        // Machine faults and admin commands that have no effect.
         (
             vec![r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#, SECOND],
             "2 `slow_cpu` had no effect",
@@ -212,7 +213,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "set": { "topic": "orders", "settings": { "min.insync.replicas": 1 } } }"#, SECOND],
             "2 `set` had no effect: topic orders already has these settings",
         ),
-        // Groups.
+        // Steps for consumer groups that have no effect.
         (
             vec![r#"{ "consume": { "from": "orders-0" } }"#, SECOND],
             "!2 consumer-1 is a member of group billing",

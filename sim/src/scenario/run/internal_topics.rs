@@ -1,5 +1,5 @@
-//! The internal topics for consumer offsets and transaction state. They exist when the story starts, as in a cluster
-//! that has already served groups and transactions, and are created with the settings of the first broker.
+//! The internal topics for consumer offsets and transaction state. They exist before a scenario's first step, as in a
+//! cluster that has already served groups and transactions, and are created with the settings of the first broker.
 //!
 //! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
 //! exist (rule `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to
@@ -79,7 +79,7 @@ pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTo
     topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
 }
 
-/// The internal topics that exist when the story starts, and the notes about them for the user.
+/// The internal topics that exist before a scenario's first step, and the notes about them for the user.
 #[derive(Default)]
 struct Setup {
     topics: Vec<InternalTopic>,
@@ -87,7 +87,7 @@ struct Setup {
 }
 
 impl Setup {
-    /// Plans the internal topics that a client needs and that `cluster.topics` does not list.
+    /// Determines which internal topics to create: those that a client needs and that `cluster.topics` does not list.
     fn of(ready: &ValidScenario, era: &Era) -> Setup {
         let (scenario, names) = (ready.scenario(), &ready.names);
         let is_listed = |topic: &str| scenario.cluster.topics.get(topic).is_some();
@@ -145,7 +145,7 @@ fn lowered(setting: &str, default: i64, brokers: i16) -> String {
     )
 }
 
-/// Returns the notes for the user about the internal topics of a run in `era`.
+/// Returns the notes for the user about the internal topics of a run in the release `era`.
 pub(in crate::scenario) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String> {
     let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
     let mut notes = Setup::of(ready, era).notes;

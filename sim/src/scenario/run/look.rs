@@ -1,4 +1,5 @@
-//! Read-only queries on a world: which node has a role, what a replica contains, and what the controller has written.
+//! Read-only queries on a simulated cluster: which node has a role, what a replica contains, and what the controller
+//! has written.
 //!
 //! The queries read the same state as the checkers: znodes, replica views and disks.
 
@@ -14,12 +15,12 @@ use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::raft::Voter;
 use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 
-/// A read-only view of a world.
+/// A read-only view of a simulated cluster.
 #[derive(Copy, Clone)]
 pub struct Look<'a>(pub &'a World);
 
 impl<'a> Look<'a> {
-    /// Whether a process runs, paused or not.
+    /// Returns whether the node's process is alive, even if it is paused.
     pub fn runs(self, node: NodeId) -> bool {
         self.0.nodes.slot(node).status != Status::Down
     }
@@ -69,7 +70,7 @@ impl<'a> Look<'a> {
         self.0.nodes.control_plane().is_registered(broker)
     }
 
-    /// The id of a node, if it is a broker's or a controller's.
+    /// Returns the id of a node if the node is a broker or a controller.
     pub fn broker_id(self, node: NodeId) -> Option<BrokerId> {
         match &*self.0.nodes.slot(node).process {
             Process::Broker(broker) => Some(broker.id()),
@@ -96,7 +97,7 @@ impl<'a> Look<'a> {
         listed.map(|voter| voter.directory).unwrap_or_default()
     }
 
-    /// The replica of a partition on a node, if its broker runs and hosts one.
+    /// Returns the replica of a partition on a node, if the node's broker is running and hosts one.
     #[inline]
     pub fn replica(self, node: NodeId, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         self.0.nodes.broker(node)?.replica(partition)
@@ -155,7 +156,7 @@ impl<'a> Look<'a> {
             .leader(of)
             .map_or("it has no leader".to_owned(), |leader| format!("{} is its leader", self.name(leader)));
         match &down[..] {
-            [] => format!("it has no more replicas; {leader}"),
+            [] => format!("the partition has no more replicas; {leader}"),
             [one] => format!("its replica on {one} is down; {leader}"),
             many => format!("its replicas on {} are down; {leader}", many.join(", ")),
         }
@@ -169,7 +170,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Returns the name of the metadata store, for messages.
+    /// Returns the name of the metadata store (ZooKeeper or the metadata log), for use in error messages.
     fn metadata_store(self) -> &'static str {
         if self.0.nodes.has_zookeeper() { "ZooKeeper" } else { "the metadata log" }
     }

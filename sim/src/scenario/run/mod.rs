@@ -1,15 +1,15 @@
-//! Runs one trial: a scenario in one era with one seed.
+//! Runs one scenario in one Kafka release with one seed.
 //!
-//! 1. The cluster starts and the topics are created (`boot`). This is not part of the story, which starts at a round
-//!    time.
+//! 1. The cluster starts and the topics are created (`boot`). This is not part of the printed story of the run, which
+//!    starts at a multiple of 5 s.
 //! 2. The steps are executed in order (`verbs`). Virtual time passes only in steps that wait.
 //! 3. After every event, the runner records results delivered to applications, sends traffic that is due, fires
 //!    triggers whose condition holds, and adds new violations to the story.
-//! 4. At the end, the audit accounts for every record and the verdict is computed.
+//! 4. At the end, the audit determines what happened to every record, and the result of the run is computed.
 //!
-//! A run has a budget of events and of virtual time. It ends early when a condition is not met in time, an `expect`
-//! fails, or the budget is spent ([`Unmet`], exit code 1). It is aborted when a step is impossible at that moment, for
-//! example because no node has the role that it names ([`Aborted`], exit code 2). A generated plan is run leniently
+//! A run has limits on its events and its virtual time. It ends early when a condition is not met in time, an `expect`
+//! fails, or a limit is reached ([`Unmet`], exit code 1). It is aborted when a step cannot be executed, for example
+//! because no node has the role that the step names ([`Aborted`], exit code 2). A generated scenario is run leniently
 //! ([`realise`]): impossible steps are skipped, and the executed steps are returned as a new scenario.
 
 mod act;
@@ -71,18 +71,18 @@ use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
 
 /// Why a run ends early.
 pub(in crate::scenario) enum Stop {
-    /// A step is impossible at this moment: exit code 2.
+    /// A step cannot be executed in the current state of the cluster. The program exits with code 2.
     Bad(Found),
-    /// A condition was not met: exit code 1.
+    /// A condition was not met. The program exits with code 1.
     Unmet(Unmet),
     /// The [`Onlooker`] callback stopped the run.
     Enough,
 }
 
-/// A callback that observes the world after every event and returns whether the run should continue.
+/// A callback that observes the simulated cluster after every event and returns whether the run should continue.
 pub type Onlooker<'a> = &'a mut dyn FnMut(&World) -> bool;
 
-/// Runs a scenario. `record` selects whether the story is recorded, and does not affect the run.
+/// Runs a scenario. `record` selects whether events are recorded for printing, and does not affect the run.
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
@@ -107,7 +107,7 @@ pub fn run_measured(
     Ok(result)
 }
 
-/// Runs a scenario, records its story, and reports the simulator's activity to a profiling probe.
+/// Runs a scenario, records its events for printing, and reports the simulator's activity to a profiling probe.
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
@@ -124,7 +124,7 @@ pub fn run_probed(
     Ok(result)
 }
 
-/// Runs a scenario, and records its story and its timeline. An optional callback observes every event.
+/// Runs a scenario, and records its events for printing and its timeline. An optional callback observes every event.
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
@@ -156,7 +156,7 @@ pub fn run_within(
     run_prepared(ready, era, seed, record, budget, &|_| ())
 }
 
-/// Calls `prepare` on the new world, then runs the scenario: for tests of checkers.
+/// Calls `prepare` on the new simulated cluster, then runs the scenario. Used in tests of the property checkers.
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
@@ -230,7 +230,7 @@ fn run_strict<'a>(
     })
 }
 
-/// Runs a generated plan, skipping steps that are impossible when their turn comes (such as restarting a running node,
+/// Runs a generated scenario, skipping steps that are impossible when they are due (such as restarting a running node,
 /// or naming a role that no node has). Returns the result and a scenario of the executed steps, which runs to the same
 /// hash.
 pub fn realise<'a>(
@@ -286,7 +286,7 @@ pub(in crate::scenario) struct Runner<'a> {
     /// The index of the current step. `waits_until` is its deadline, if it waits.
     at_step: usize,
     waits_until: Option<Time>,
-    /// Which forks are kept.
+    /// Which snapshots of the run are kept for resuming it later.
     keep: Keep,
     forks: Vec<Fork>,
 }
@@ -388,7 +388,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Executes a step marked `may_miss`. If the step fails, the story reports that and the run continues.
+    /// Executes a step marked `may_miss`. If the step fails, the failure is printed and the run continues.
     fn attempt_may_miss(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         self.may_miss = true;
         let result = step.act(self, &At::new(step, &path, in_trigger));
@@ -411,7 +411,8 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Handles an unmet condition. It ends the run, unless the run is `regardless` or `forgiving` and has budget left.
+    /// Handles an unmet condition. The run ends, unless it is set to continue (`regardless` or `forgiving`) and has not
+    /// reached a resource limit.
     fn not_met(&mut self, unmet: Unmet, path: &Path) -> Result<(), Stop> {
         if !(self.regardless || self.forgiving) || self.check_budget(path).is_err() {
             return Err(Stop::Unmet(unmet));
@@ -451,7 +452,8 @@ impl<'a> Runner<'a> {
         Watch { world: &self.world, sends: &self.sends, era: self.era, quiet_since: self.quiet_since }
     }
 
-    /// Like [`Self::watch`], but a quiet period is counted from `began` at the earliest.
+    /// Like [`Self::watch`], but the time without changes that a `quiet` condition needs is counted from `began` at the
+    /// earliest.
     pub fn watch_since(&self, began: Time) -> Watch<'_> {
         Watch { quiet_since: self.quiet_since.max(began), ..self.watch() }
     }
@@ -539,7 +541,7 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Adds new violations to the story.
+    /// Adds new property violations to the printed story of the run.
     fn record_violations(&mut self) {
         let World { checks, recorder, .. } = &mut self.world;
         for violation in &checks.violations()[self.violations_recorded..] {
@@ -563,7 +565,7 @@ impl<'a> Runner<'a> {
                 instead.push(line);
             }
         }
-        // If the story is recorded, add why each awaited record has not been acknowledged.
+        // If the run's events are recorded, add why each awaited record has not been acknowledged.
         let awaited = conditions.iter().flat_map(|condition| match condition {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
@@ -611,7 +613,7 @@ pub fn seed_of(ready: &ValidScenario, asked: Option<u64>) -> u64 {
     asked.or(ready.scenario().seed).unwrap_or(0)
 }
 
-/// Returns the era to run first: the requested era, else the first era of the verdicts.
+/// Returns the Kafka release to run first: the requested release, else the first release in the file's `verdicts`.
 pub fn first_era(ready: &ValidScenario) -> &Era {
     ready.asked.as_ref().unwrap_or(&ready.eras[0])
 }

@@ -13,29 +13,29 @@ const OPERATOR_TIMEOUT: Micros = Micros(130_000_000);
 /// An operator command that has not completed yet.
 #[derive(Clone, Debug)]
 pub enum Order {
-    /// A step is waiting for the result.
+    /// A scenario step is waiting for the result of the admin command.
     Awaited,
     /// A trigger started the command in the background. The result must match what the step expects.
     Background {
-        /// The path of the step.
+        /// The JSON path, in the scenario file, of the step that started the admin command.
         path: Path,
-        /// The verb of the step.
+        /// The verb of the scenario step that started the admin command.
         verb: &'static str,
         /// The Kafka error with which the command must be refused, if any.
         refused: Option<String>,
         /// The expected output, if the command lists something.
         lists: Option<Listing>,
     },
-    /// The result is ignored.
+    /// The result of the admin command is ignored.
     Ignored,
 }
 
-/// The expected output of a command that lists something.
+/// The expected output of an admin command that lists transactions or reassignments.
 #[derive(Clone, Debug)]
 pub struct Listing {
-    /// The expected output, as text.
+    /// The expected output of the admin command, as text.
     wanted: String,
-    /// Returns the tool's latest output, as text in the same form.
+    /// Returns the admin tool's latest output, formatted like the expected output.
     listed: fn(&Runner<'_>) -> String,
 }
 
@@ -85,7 +85,7 @@ impl Runner<'_> {
         }
     }
 
-    /// Gives the operator a command and waits for its end.
+    /// Runs an admin command and waits until it completes.
     pub fn operate(&mut self, command: Command, path: &Path) -> Result<(), Stop> {
         match self.run_operator_command(command, path)? {
             Ok(()) => Ok(()),
@@ -97,7 +97,7 @@ impl Runner<'_> {
         }
     }
 
-    /// Gives the operator a command that must be refused with this error.
+    /// Runs an admin command that must be refused with this error.
     fn operate_expecting_error(&mut self, command: Command, error: &str, path: &Path) -> Result<(), Stop> {
         let said = self.run_operator_command(command, path)?;
         let instead = match said {

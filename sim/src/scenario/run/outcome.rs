@@ -1,4 +1,4 @@
-//! The end of a run: audits every record and computes the verdict.
+//! The end of a run: determines what happened to every record, and which properties were violated.
 
 use super::{RunResult, Runner, Stop};
 use crate::checkers::audit::{Audit, NeverSent};
@@ -22,7 +22,7 @@ impl Runner<'_> {
         named.chain(waits).collect()
     }
 
-    /// Audits every record, computes the verdict and builds the result of the run.
+    /// Determines what happened to every record and which properties were violated, and builds the result of the run.
     pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
         self.world.kernel.turns_to(Chore::Audit);
         let (unmet, is_cut) = match stopped {
@@ -69,13 +69,14 @@ impl Runner<'_> {
             }
             allowed_by.push(declared.and_then(DeclaredLoss::parse));
         }
-        // A `transform` sends a result again after an abort, and a verdict may name a record only once.
+        // A `transform` application sends an output record again after an abort, but the list of lost records may name
+        // a record only once.
         let mut named = BTreeSet::new();
         verdict.loses.retain(|name| named.insert(name.clone()));
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));
         }
-        // The verdict names a cause only if all losses have the same cause.
+        // The result names the setting or fault that allows the data loss only if it is the same for all lost records.
         if let Some(first) = allowed_by.first()
             && allowed_by.iter().all(|other| other == first)
         {

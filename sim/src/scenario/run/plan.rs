@@ -1,5 +1,5 @@
-//! Builds the specification of a world from a scenario and an era: the nodes, with their releases, settings and start
-//! times.
+//! Builds the specification of a simulated cluster from a scenario and a Kafka release: the nodes, with their releases,
+//! settings and start times.
 //!
 //! Node 0 is ZooKeeper. It is followed by the brokers in file order, the operator, the clients, and any KRaft
 //! controllers. The broker that should become the controller starts first, so that it holds `/controller` before the
@@ -22,19 +22,19 @@ use kafka::time::{Micros, Time};
 
 /// The start time of the broker that should become the controller. ZooKeeper is up by then.
 const CONTROLLER_STARTS: Time = Time(10_000);
-/// When the other brokers start.
+/// The start time of all brokers except the one that should become the controller.
 const BROKERS_START: Time = Time(1_000_000);
 /// The start time of the operator and the clients. The brokers are up by then.
 const OTHERS_START: Time = Time(2_000_000);
-/// The CPU time that one step of a process takes.
+/// The CPU time that a simulated process takes to handle one event.
 const STEP_COST: Micros = Micros(20);
-/// The wall clock when a trial begins: 2020-09-13 12:26:40 UTC.
+/// The wall clock time at which every run starts: 2020-09-13 12:26:40 UTC.
 const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
-/// The specification of a world, and the node id of its operator.
+/// The specification of a simulated cluster, and the id of the node that runs admin commands.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The nodes, network and disks of the world.
+    /// The nodes, network and disks of the simulated cluster.
     pub spec: WorldSpec,
     /// The node that runs admin commands.
     pub operator: NodeId,
@@ -48,9 +48,9 @@ pub(in crate::scenario) fn formatted_features(scenario: &Scenario) -> features::
     scenario.cluster.features.0.iter().filter_map(level).collect()
 }
 
-/// Plans the world of a run in `era`.
+/// Builds the specification of the simulated cluster for a run in the release `era`.
 pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
-    const CHECKED: &str = "settings are checked in every era before it runs";
+    const CHECKED: &str = "the settings were validated for every release before the run";
     let scenario = ready.scenario();
     let node = |name: &str, kind: NodeKind, starts_at: Time| NodeSpec {
         name: name.to_owned(),

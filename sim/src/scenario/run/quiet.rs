@@ -25,16 +25,17 @@ use std::hash::Hasher;
 /// every 500 ms (`replica.fetch.wait.max.ms`).
 const SILENT: i64 = 1000;
 
-/// A hash of the state that must not change in a quiet cluster.
+/// A hash of the cluster state that must stay unchanged for the `quiet` condition to hold.
 #[derive(Copy, Clone, Default)]
 pub(super) struct Fingerprint {
-    /// The version of the world when the hash was computed.
+    /// The number of changes to the cluster state (`World::version`) when the hash was computed.
     taken_at: Option<u64>,
     hash: u64,
 }
 
 impl Fingerprint {
-    /// Returns whether the hash has changed. It is recomputed only if the world's version has changed.
+    /// Returns whether the hash of the cluster state has changed. The hash is recomputed only if `World::version` has
+    /// changed.
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
         let now = world.version(LooksAt::ALL);
         if self.taken_at.replace(now) == Some(now) {
@@ -51,19 +52,19 @@ impl Fingerprint {
 }
 
 impl Watch<'_> {
-    /// Returns whether the cluster has been quiet for `span`.
+    /// Returns whether nothing in the cluster has changed for `span`, and no failure is waiting to be detected.
     pub(in crate::scenario) fn is_quiet(&self, span: Micros) -> bool {
         self.world.now() >= self.quiet_since + span && self.due().is_none()
     }
 
-    /// Describes why the cluster is not quiet.
+    /// Describes why the `quiet` condition (nothing changes in the cluster) does not hold.
     pub(in crate::scenario) fn unrest_in_words(&self) -> Vec<String> {
         let last =
             format!("the last change, or the start of the wait, was at {} ms", self.quiet_since.millis());
         std::iter::once(last).chain(self.due()).collect()
     }
 
-    /// Describes a pending change that keeps the cluster from being quiet, if any.
+    /// Describes a pending change in the cluster that keeps the `quiet` condition from holding, if any.
     fn due(&self) -> Option<String> {
         self.missing_broker().or_else(|| self.silent_follower()).or_else(|| self.missing_member())
     }

@@ -14,11 +14,11 @@ use std::fmt;
 
 /// The result of a run.
 pub struct RunResult {
-    /// The era in which the scenario ran.
+    /// The Kafka release in which the scenario ran.
     pub era: Era,
     /// The seed of the run.
     pub seed: u64,
-    /// The hash over every event.
+    /// The hash over every event of the run. Identical runs have equal hashes.
     pub hash: u64,
     /// The number of events in the run.
     pub events: u64,
@@ -26,7 +26,8 @@ pub struct RunResult {
     pub ended: Time,
     /// The violated properties and the lost records.
     pub verdict: Verdict,
-    /// The number of lost batches that have no name. The verdict lists this count last.
+    /// The number of lost batches of generated records, which have no names. This count is the last entry of
+    /// `verdict.loses`.
     pub nameless_losses: u64,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -44,14 +45,15 @@ pub struct RunResult {
     pub not_reached: Vec<Unmet>,
     /// Whether the run completed, and `not_reached` contains only steps without effect.
     pub in_vain: bool,
-    /// Steps that had no effect in this era and do not fail the run: they have an effect in another era of the
-    /// verdicts, or the file gets the violation that it expects ([`RunResult::warnings`]).
+    /// Steps that had no effect in this release and do not fail the run: they have an effect in another release listed
+    /// in `verdicts`, or the run has the violation that the file expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
     /// Unmet conditions that did not stop the run, because it used other settings than the file.
     pub missed: Vec<Unmet>,
-    /// Notes listed in `sees` that did not occur. Only set for a recorded run in the era of the story.
+    /// Events that the file requires (`sees`) but that did not occur. Only set if the run recorded its events and is in
+    /// the release whose run is printed by default.
     pub unseen: Vec<String>,
-    /// The world at the end, with its recorder.
+    /// The simulated cluster at the end of the run, with the recorded events.
     pub world: World,
 }
 
@@ -61,7 +63,8 @@ impl RunResult {
         self.ended.millis()
     }
 
-    /// A line for each step that has no effect in any era, in a file that gets the violation that it expects.
+    /// Returns a warning for each step that has no effect in any release, if the scenario still produces the property
+    /// violation that its file expects.
     pub fn warnings(&self) -> Vec<String> {
         let idle = self
             .only_elsewhere
@@ -78,7 +81,7 @@ pub struct Unmet {
     pub what: String,
     /// Lines that describe the actual state.
     pub instead: Vec<String>,
-    /// The step: `file:line:column`.
+    /// The location of the step in the scenario file, as `file:line:column`.
     pub place: String,
 }
 
@@ -93,11 +96,11 @@ impl fmt::Display for Unmet {
 pub struct Aborted {
     /// The error and its location in the file.
     pub problem: Problem,
-    /// The era in which the scenario ran.
+    /// The Kafka release in which the scenario ran.
     pub era: Era,
     /// The seed of the run.
     pub seed: u64,
-    /// The world at the time of the abort, with its recorder.
+    /// The simulated cluster at the time of the abort, with the recorded events.
     pub world: World,
 }
 
@@ -107,7 +110,7 @@ impl Aborted {
         self.in_full().render(color)
     }
 
-    /// Returns the problem with the virtual time, era and seed added.
+    /// Returns the error with the virtual time, Kafka release and seed of the run added.
     fn in_full(&self) -> Problem {
         let Aborted { problem, era, seed, world } = self;
         problem.clone().help(format!("at {} ms in era {era}, seed {seed}", world.now().millis()))

@@ -1,7 +1,7 @@
 //! Tracks the records that a scenario's applications send and read, by record name (the value given in the file).
 //!
-//! The outcome of each send is stored in the ledger ([`crate::checkers::ledger`]). Conditions use this module to look
-//! up a record by name. Workload records have no names, and are only counted.
+//! The checkers store whether each record was acknowledged or failed ([`crate::checkers::ledger`]). Conditions use this
+//! module to look up a record by name. Workload records have no names, and are only counted.
 
 use super::calls::Calls;
 use crate::checkers::audit::NeverSent;
@@ -20,15 +20,15 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The outcome of sending a named record, as the application sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// The send has not completed.
+    /// The record has been neither acknowledged nor reported as failed yet.
     Open,
     /// The record was acknowledged at this time.
     Acked(Time),
-    /// The send failed at this time, with this error.
+    /// Sending the record failed at this time, with this error.
     Failed(Time, ClientError),
 }
 
-/// Named records that an application passed to its producer in one send.
+/// Named records that an application passed to its producer together.
 #[derive(Clone, Debug)]
 struct Named {
     by: NodeId,
@@ -38,25 +38,25 @@ struct Named {
     values: Vec<String>,
 }
 
-/// The records of one send.
+/// The records that an application passes to its producer together.
 #[derive(Clone, Debug)]
 pub enum Payload {
-    /// Records with names.
+    /// Records with explicit values, which also serve as their names.
     Named(Vec<String>),
-    /// The count and the value size of unnamed records.
+    /// Generated records, which have no names: their count and their value size.
     Filler(u64, u32),
 }
 
-/// All sends of a run.
+/// All records that applications passed to their producers during a run.
 #[derive(Clone, Default, Debug)]
 pub struct Sends {
     sent: u64,
-    /// The sends of named records. A send is removed when its records are sent again.
+    /// The named records of each send request to a producer. An entry is removed when its records are sent again.
     named: BTreeMap<SendId, Named>,
-    /// The latest send of each named record.
+    /// For each named record, the id of the latest request to send it.
     by_name: BTreeMap<String, SendId>,
     read: BTreeSet<(String, NodeId)>,
-    /// For each record that was read, the name under which its results are counted: its key, or else its value.
+    /// For each record that was read, the name under which its processing is counted: its key, or else its value.
     keys: BTreeMap<(TopicPartition, Offset), String>,
     /// The number of times that each application has processed each record.
     done: BTreeMap<(String, NodeId), usize>,
@@ -69,8 +69,8 @@ pub struct Sends {
 }
 
 impl Sends {
-    /// Returns the commands that make a producer send `payload`: one batch if the partition is given, or one send per
-    /// record if the producer chooses the partition.
+    /// Returns the commands that make a producer send `payload`: one batch if the partition is given, or one command
+    /// per record if the producer chooses the partition.
     pub fn produce(
         &mut self,
         by: NodeId,
@@ -135,7 +135,7 @@ impl Sends {
         let mut values = Vec::new();
         let mut commands = Vec::new();
         for send in unanswered {
-            let named = self.named.remove(&send).expect("it was just found");
+            let named = self.named.remove(&send).expect("the entry was just found in the map");
             values.extend(named.values.iter().cloned());
             commands.push(self.send(named));
         }
@@ -163,7 +163,7 @@ impl Sends {
 
     fn nameless(&mut self, (count, size): (u64, u32), key: Option<&str>) -> Vec<ProducerRecord> {
         let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
-        // All values share one allocation.
+        // All generated record values share one allocation.
         let size = size as usize;
         let mut values = vec![b'.'; size * count as usize];
         for value in values.chunks_exact_mut(size) {
@@ -243,7 +243,7 @@ impl Sends {
         missing.flat_map(|(_, named)| named.values.iter().map(|value| (named.by, value.as_str()))).collect()
     }
 
-    /// Whether a consumer (any, if none is named) has read a record.
+    /// Returns whether the consumer `by`, or any consumer if `by` is `None`, has read a record.
     pub fn is_read(&self, value: &str, by: Option<NodeId>) -> bool {
         self.readers(value).any(|node| by.is_none_or(|by| by == node))
     }
@@ -274,12 +274,12 @@ impl Sends {
     }
 }
 
-/// The named records of a batch: offset and value.
+/// Returns the offset and value of each record in a batch that the scenario names by its value.
 pub fn values(batch: &RecordBatch) -> Vec<(Offset, String)> {
     keys_and_values(batch).into_iter().map(|(offset, _, value)| (offset, value)).collect()
 }
 
-/// The named records of a batch: offset, key and value.
+/// Returns the offset, key and value of each record in a batch that the scenario names by its value.
 pub(super) fn keys_and_values(batch: &RecordBatch) -> Vec<(Offset, Option<String>, String)> {
     let key = |key: Bytes| (key.first() != Some(&0)).then(|| String::from_utf8_lossy(&key).into_owned());
     let records = batch.records().map_while(Result::ok);

@@ -10,13 +10,13 @@ use std::collections::VecDeque;
 /// The records that a traffic source still has to send.
 #[derive(Clone, Debug)]
 pub enum Load {
-    /// Records with names, one at a time.
+    /// Records with explicit values, which are sent one at a time.
     Named(VecDeque<String>),
-    /// Repeated sends of unnamed records.
+    /// Generated records, which have no names and are sent in repeated rounds.
     Filler {
-        /// The number of remaining sends.
+        /// The number of rounds of records that are still to be sent.
         left: u64,
-        /// The number of records in each send.
+        /// The number of records that are sent in each round.
         records: u64,
         /// The size of each value, in bytes.
         size: u32,
@@ -45,7 +45,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Adds a source that starts at `from` and sends to its partitions in round-robin order.
+    /// Adds a traffic source that starts at `from` and sends records to its partitions in round-robin order.
     pub fn add(
         &mut self,
         producer: NodeId,
@@ -59,7 +59,7 @@ impl Traffic {
         self.find_next();
     }
 
-    /// Returns the time of the next send, if any.
+    /// Returns the time at which the next records are due to be sent, if any.
     pub fn next(&self) -> Option<Time> {
         self.next
     }

@@ -1,5 +1,5 @@
-//! Exactly-once consume-transform-produce applications: one transaction contains both the results and the consumed
-//! offsets.
+//! Exactly-once consume-transform-produce applications: one transaction contains both the output records (the results)
+//! and the consumed offsets.
 //!
 //! An instance is one consumer and one producer. It follows Kafka's own example:
 //!
@@ -31,7 +31,7 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The suffix that turns a record's name into the name of its result.
+/// The suffix that turns the name of an input record into the name of its output record.
 pub(in crate::scenario) const RESULT: char = '\'';
 
 /// One instance of a consume-transform-produce application.
@@ -39,11 +39,11 @@ pub(in crate::scenario) const RESULT: char = '\'';
 pub struct Transform {
     /// The consumer that reads the input.
     pub consumer: NodeId,
-    /// The producer that writes the results.
+    /// The producer that writes the output records.
     pub producer: NodeId,
     /// The input topic.
     pub from: String,
-    /// The destination of the results.
+    /// The destination of the output records.
     pub to: TopicPartition,
     stage: Stage,
     /// The result of the pending transactional call, once it has returned.
@@ -58,17 +58,17 @@ pub struct Transform {
 /// The records returned by one call of `poll`.
 #[derive(Clone, Default, Debug)]
 struct Poll {
-    /// The results that have not been sent yet.
+    /// The output records that have not been sent yet.
     results: Vec<ToSend>,
-    /// Whether one of the poll's partitions has been revoked since.
+    /// Whether one of the partitions that `poll` returned records for has been revoked since that `poll`.
     is_revoked: bool,
-    /// The positions before the poll, for the partitions that the consumer has owned ever since.
+    /// The consumer's positions before the `poll`, for the partitions that it has owned ever since.
     began: BTreeMap<TopicPartition, Offset>,
-    /// The positions after the poll.
+    /// The consumer's positions after the `poll`.
     ended: BTreeMap<TopicPartition, Offset>,
 }
 
-/// The result of a record.
+/// The output record that the application produces for an input record.
 #[derive(Clone, Debug)]
 struct ToSend {
     of: (TopicPartition, Offset),
@@ -78,7 +78,7 @@ struct ToSend {
     is_done: bool,
 }
 
-/// The operation that an instance is waiting for.
+/// The operation that an instance of a consume-transform-produce application is waiting for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Stage {
     Inits,
@@ -92,7 +92,7 @@ enum Stage {
 }
 
 impl Transform {
-    /// Creates an instance that has not started yet.
+    /// Creates an instance of a consume-transform-produce application that has not started yet.
     pub fn new(consumer: NodeId, producer: NodeId, from: &str, to: TopicPartition) -> Transform {
         Transform {
             consumer,
@@ -106,7 +106,7 @@ impl Transform {
         }
     }
 
-    /// Handles a result that the instance's consumer or producer delivers to the application.
+    /// Handles a result that the consumer or the producer delivers to this application instance.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let reads = node == self.consumer && !matches!(self.stage, Stage::Inits | Stage::Ended);
         match delivery {
@@ -144,7 +144,7 @@ impl Transform {
 }
 
 impl Runner<'_> {
-    /// Starts or restarts the instances that use the client `of`.
+    /// Starts or restarts the consume-transform-produce applications that use the client `of`.
     pub(in crate::scenario) fn begin_transforms(&mut self, of: NodeId) {
         for index in 0..self.applications.transforms.len() {
             let Transform { consumer, producer, .. } = self.applications.transforms[index];
@@ -168,7 +168,7 @@ impl Runner<'_> {
         self.world.nodes.slot(node).status == Status::Down
     }
 
-    /// Stops an instance: it discards its pending work and unsubscribes.
+    /// Stops an instance of a consume-transform-produce application: it discards its pending work and unsubscribes.
     fn end_transform(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         (own.stage, own.told, own.polls) = (Stage::Ended, None, VecDeque::new());
@@ -186,7 +186,8 @@ impl Runner<'_> {
         self.world.command(producer, Command::Transaction(command));
     }
 
-    /// Advances each instance whose pending call or processing has completed. Called after every event.
+    /// Advances each consume-transform-produce application whose pending call or processing has completed. Called after
+    /// every event.
     pub(super) fn advance_transforms(&mut self) {
         for index in 0..self.applications.transforms.len() {
             self.take_poll(index);
@@ -212,7 +213,7 @@ impl Runner<'_> {
                     self.start_next_poll(index);
                 }
                 (Stage::Aborts, Some(Ok(()))) => {
-                    // The oldest position of each partition counts.
+                    // After an abort, seek each partition back to its position before the oldest uncommitted `poll`.
                     let began: BTreeMap<_, _> =
                         own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect();
                     for (partition, offset) in began {
@@ -273,7 +274,7 @@ impl Runner<'_> {
         }
     }
 
-    /// Sends the results of the records that are done, and the offsets after the last result.
+    /// Sends the output records for the input records that are processed, and the consumed offsets after the last one.
     fn send_results(&mut self, index: usize) {
         let Transform { consumer, producer, to, .. } = self.applications.transforms[index];
         let has_threads = self.has_threads(consumer);

@@ -11,7 +11,7 @@ use crate::scenario::step::When;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// A `when` that has not fired.
+/// A trigger (`when` step) that has not fired yet.
 #[derive(Clone)]
 pub(super) struct Trigger {
     pub when: Arc<When>,
@@ -22,11 +22,12 @@ pub(super) struct Trigger {
     pub may_miss: bool,
     /// The time at which the trigger expires if its condition has not held.
     pub until: Time,
-    /// When its steps are due, once its condition has held.
+    /// The time at which the trigger's steps are due, once its condition has held.
     pub due: Option<Time>,
-    /// The state that the condition reads, if the result can change only when the version of that state changes.
+    /// The parts of the cluster state that the condition reads. `None` if changes to some of them are not tracked.
     looks_at: Option<LooksAt>,
-    /// The state version at which the condition was last found false, if any.
+    /// The number of changes to the cluster state (`World::version`) when the condition was last found false, if it
+    /// was.
     false_in: Option<u64>,
 }
 
@@ -39,7 +40,8 @@ pub(super) struct Triggers {
     forgotten: Vec<Trigger>,
     /// The earliest time at which a trigger's steps are due.
     next_due: Option<Time>,
-    /// A world version and a time: no trigger can fire before that time while the world stays at that version.
+    /// A count of cluster state changes (`World::version`) and a time: no trigger can fire before that time unless the
+    /// count changes.
     rest: Option<(u64, Time)>,
 }
 
@@ -60,8 +62,8 @@ impl Triggers {
         self.next_due = self.waiting.iter().filter_map(|trigger| trigger.due).min();
     }
 
-    /// Returns the time until which no trigger needs checking unless the world changes, or `None` if one must be
-    /// checked after every event.
+    /// Returns the time until which no trigger needs checking unless the cluster state changes, or `None` if a trigger
+    /// must be checked after every event.
     fn idle_until(&self) -> Option<Time> {
         self.waiting.iter().try_fold(Time::NEVER, |others, trigger| {
             Some(others.min(trigger.due.or(trigger.false_in.map(|_| trigger.until))?))
@@ -95,7 +97,7 @@ impl Runner<'_> {
             let waits = |trigger: &Trigger| trigger.due.is_some() || !self.condition_holds(trigger);
             debug_assert!(
                 self.triggers.waiting.iter().all(waits),
-                "a trigger's condition became true without a version change"
+                "a trigger's condition became true, but no change of the cluster state was counted"
             );
             return Ok(());
         }
@@ -131,7 +133,7 @@ impl Runner<'_> {
                 None if version.is_some() && trigger.false_in == version => {
                     debug_assert!(
                         !holds(),
-                        "`{}` became true without a version change",
+                        "`{}` became true, but no change of the cluster state was counted",
                         trigger.when.condition
                     );
                     None

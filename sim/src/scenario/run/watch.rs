@@ -17,14 +17,14 @@ pub struct Watch<'a> {
     pub world: &'a World,
     /// The records that applications sent and read, and their results.
     pub sends: &'a Sends,
-    /// The era of the run.
+    /// The Kafka release in which the scenario is run.
     pub era: &'a Era,
-    /// The start of the current quiet period: the last change, or the start of the wait if that is later.
+    /// The time since which the cluster has not changed, or the start of the step's wait if that is later.
     pub quiet_since: Time,
 }
 
 impl Watch<'_> {
-    /// Returns a read-only view of the world.
+    /// Returns a read-only view of the simulated cluster.
     pub(in crate::scenario) fn look(&self) -> Look<'_> {
         Look(self.world)
     }
@@ -76,7 +76,8 @@ pub fn asks_for_quiet(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Quiet(_)))
 }
 
-/// Returns whether a condition refers to records that were read or processed, or to the result of a call.
+/// Returns whether a condition refers to records that were read or processed, or to the result of a transactional
+/// producer's call.
 pub fn asks_for_reads(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Read(_) | Condition::Results(_) | Condition::Told(_)))
 }

@@ -1,5 +1,5 @@
-//! Compares the result of a run with the verdict that its file expects. Missing and unexpected outcomes both count as
-//! differences.
+//! Compares the result of a run with the result that its scenario file expects. Missing and unexpected violations and
+//! losses both count as differences.
 
 use crate::scenario::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenario::run::RunResult;
@@ -19,8 +19,8 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
     lines
 }
 
-/// Returns whether a verdict matches the expected one. The order of losses is ignored, and `batches` matches any
-/// positive number of unnamed batches.
+/// Returns whether the result of a run matches the expected result. The order of lost records is ignored, and `batches`
+/// matches any positive number of lost batches of generated records.
 pub fn fits(expected: &Verdict, is: &Verdict) -> bool {
     is.violates == expected.violates && is.by == expected.by && same_losses(expected, is)
 }
@@ -33,12 +33,12 @@ fn same_losses(expected: &Verdict, is: &Verdict) -> bool {
         })
 }
 
-/// Returns the number of unnamed batches that a run lost.
+/// Returns how many batches of generated records, which have no names, a run lost.
 fn lost_batches(is: &Verdict) -> u64 {
     let counted = is.loses.iter().find_map(|entry| Batches::parse(entry));
     counted.map_or(0, |batches| match batches {
         Batches::Count(count) => count,
-        Batches::Some => unreachable!("the verdict of a run has an exact count"),
+        Batches::Some => unreachable!("the result of a run has an exact count of lost batches"),
     })
 }
 
@@ -57,7 +57,7 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     lines.push(format!("actual    {is}"));
     for property in unforeseen {
         let first = result.violations.iter().find(|violation| violation.property == property);
-        let first = first.expect("every property in the verdict has a violation");
+        let first = first.expect("every property that the result lists as violated has a recorded violation");
         lines.push(format!("  {property} is violated at {} ms:", first.at.millis()));
         lines.extend(first.report.iter().map(|line| format!("    {line}")));
     }

@@ -1,9 +1,10 @@
-//! Generates the course page (`docs/course.md`): the lessons in reading order.
+//! Generates the course page (`docs/course.md`), which lists the scenarios that teach Kafka (lessons) in reading order.
 //!
 //! The page is built from the scenario files, which every test run verifies.
 //!
 //! This file defines the chapters and the lessons of each. A scenario that no chapter lists is a test of one Kafka bug
-//! fix or of one detail. The course page omits it; the matrix and the search include it, after the chapter's lessons.
+//! fix or of one detail. The course page omits such a scenario; `docs/matrix.md` and the search include it, after the
+//! chapter's lessons.
 
 use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, wrapped};
@@ -11,7 +12,7 @@ use crate::trace::layout::{PAGE, wrapped};
 pub use super::matrix::{Cell, Row, demanded, matrix, matrix_page, rows};
 pub use super::matrix_data::matrix_json;
 
-/// A directory of scenarios.
+/// A chapter of the course: a directory of scenarios on one subject.
 struct Chapter {
     name: &'static str,
     about: &'static str,
@@ -333,8 +334,8 @@ the previous transaction: committed in memory, but aborted in the log (KAFKA-175
 ",
 )];
 
-/// The stories to read first: a broker failure, how a record is committed, what an acknowledgement guarantees, and a
-/// rebalance loop.
+/// The scenarios that a new user should read first. They show a broker failure, how a record is committed, what an
+/// acknowledgement guarantees, and a rebalance loop.
 pub const FIRST: &[&str] = &[
     "failover/broker-killed",
     "replication/high-watermark-and-leo",
@@ -404,12 +405,12 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// The chapter of a story; empty if it has none.
+/// Returns the course chapter that a scenario belongs to, or an empty string if it has none.
 pub fn chapter_of(story: &str) -> &str {
     story.split_once('/').map_or("", |(chapter, _)| chapter)
 }
 
-/// Returns the description of a chapter, or an empty string for an unknown chapter.
+/// Returns the description of a chapter of the course, or an empty string for an unknown chapter.
 pub fn about(chapter: &str) -> &'static str {
     CHAPTERS.iter().find(|known| known.name == chapter).map_or("", |known| known.about)
 }
@@ -423,7 +424,7 @@ pub fn place(path: &str) -> (usize, usize, String) {
     (known.unwrap_or(CHAPTERS.len()), among.unwrap_or(order.len()), path.to_owned())
 }
 
-/// Whether a scenario is a lesson of the course. Any scenario outside the known chapters counts as one.
+/// Returns whether the course page lists a scenario as a lesson. Any scenario outside the known chapters is listed.
 pub(crate) fn is_lesson(story: &str) -> bool {
     let Some((chapter, name)) = story.split_once('/') else { return false };
     CHAPTERS.iter().find(|known| known.name == chapter).is_none_or(|known| known.order.contains(&name))

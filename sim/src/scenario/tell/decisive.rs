@@ -1,22 +1,23 @@
-//! Finds the rules that cause two eras to end differently, by running one era with rules of the other.
+//! Finds the release-dependent rules that make a scenario end differently in two Kafka releases, by running one release
+//! with rule values of the other.
 //!
-//! 1. A difference that depends on the seed is chance, and is not attributed to a rule. Both eras are therefore first
-//!    run with other seeds (`is_stable`). If an era's verdict varies, the difference counts only if several seeds show
-//!    it, and no seeds show both eras with each other's verdict.
-//! 2. The candidates are the rules whose values differ between the eras. A rule is deciding if swapping it alone gives
-//!    one era the other's verdict, also with other seeds (`decides_with_seeds`).
-//! 3. If no single rule decides, a combination may. Candidates are removed one at a time as long as the verdict stays
+//! 1. A difference that depends on the seed is chance, and is not attributed to a rule. Both releases are therefore
+//!    first run with other seeds (`is_stable`). If a release's result varies, the difference counts only if several
+//!    seeds show it, and no seeds show both releases with each other's result.
+//! 2. The candidates are the rules whose values differ between the releases. A rule is deciding if swapping it alone
+//!    gives one release the other's result, also with other seeds (`decides_with_seeds`).
+//! 3. If no single rule decides, a combination may. Candidates are removed one at a time as long as the result stays
 //!    the same.
 //!
-//! Two verdicts match if they have the same violations and losses, whatever the number of unnamed batches. If no
-//! candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which describe the
-//! unmodified release.
+//! Two results match if they have the same violations and losses, whatever the number of lost batches of generated
+//! records. If no candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which
+//! describe the unmodified release.
 //!
-//! The search takes many runs. A table of eras uses as many as it needs ([`differences`]). A story spends no more
-//! events on the search than on the runs for its verdicts ([`neighbours`]). If that is not enough, the story names the
-//! command that finds the answer.
+//! The search takes many runs. The table that compares releases uses as many as it needs ([`differences`]). The printed
+//! story of a run spends no more events on the search than on checking the file's expected results ([`neighbours`]). If
+//! that is not enough, the story names the command that finds the answer.
 //!
-//! A run's notes report which rules were applied ([`kafka::note::Decided`]). Those need not be the rules that cause the
+//! A run reports which rules were applied ([`kafka::note::Decided`]). Those need not be the rules that cause the
 //! difference.
 
 mod runs;
@@ -31,29 +32,31 @@ use kafka::rules::{Rules, quorum};
 use runs::{Runs, Spent};
 use std::collections::BTreeSet;
 
-/// An era and its verdict.
+/// A Kafka release, and the result of the scenario in that release.
 pub type Came<'a> = (&'a Era, &'a Verdict);
 
-/// The cause of the difference between the verdicts of two eras.
+/// The reason why a scenario has different results in two Kafka releases.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deciding {
-    /// The deciding rules, in the order of the rule list. Empty if no rule causes the difference.
+    /// The release-dependent rules that cause the different results, in the order of the rule list. Empty if no rule
+    /// causes the difference.
     pub rules: Vec<&'static str>,
-    /// Whether all the rules are needed together. If false, each rule is enough alone.
+    /// Whether the result changes only if all the `rules` are swapped together. If false, swapping any one of them is
+    /// enough.
     pub together: bool,
-    /// Whether the difference is stable across seeds, is chance, or was not investigated.
+    /// Whether the difference between the two releases is stable across seeds, is chance, or was not investigated.
     pub known: Known,
 }
 
-/// What is known about a difference between two eras.
+/// What is known about the difference between a scenario's results in two Kafka releases.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Known {
-    /// Several seeds show the difference.
+    /// The two releases have different results with several seeds.
     #[default]
     Steady,
-    /// The difference depends on the seed: either era can end with either verdict.
+    /// The difference depends on the seed: either release can end with either result.
     Chance,
-    /// The cause is unknown, because finding it would take longer than the run itself.
+    /// The reason for the different results is unknown, because finding it would take longer than the run itself.
     Open,
 }
 
@@ -62,7 +65,8 @@ impl Deciding {
         Deciding { known, ..Deciding::default() }
     }
 
-    /// Formats the rules with `of`, and joins them: `a`, `a or b`, or `a and b together`.
+    /// Formats the names of the rules that cause the difference with `of`, and joins them: `a`, `a or b`, or `a and b
+    /// together`.
     pub fn in_words(&self, of: impl Fn(&'static str) -> String) -> String {
         let words: Vec<String> = self.rules.iter().map(|rule| of(rule)).collect();
         match self.together {
@@ -71,7 +75,8 @@ impl Deciding {
         }
     }
 
-    /// Returns the line of a story's heading that explains why `era` ends differently from the era of the story.
+    /// Returns the line, for the heading of a printed run, that explains why the scenario ends differently in the
+    /// release `era`.
     pub fn of_neighbour(&self, ready: &ValidScenario, era: &Era) -> String {
         let file = &ready.parsed.source.name;
         let of = |rule: &'static str| {
@@ -90,7 +95,8 @@ impl Deciding {
         }
     }
 
-    /// Returns the sentence below a table of eras that explains the difference between two eras.
+    /// Returns the sentence, printed below the table that compares releases, that explains why two releases have
+    /// different results.
     pub fn between_eras(&self, ready: &ValidScenario, earlier: &Era, later: &Era) -> String {
         let file = &ready.parsed.source.name;
         let what = match self.known {
@@ -98,7 +104,8 @@ impl Deciding {
                 "the difference depends on the seed, not on a rule: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
             ),
             _ if self.rules.is_empty() => {
-                "rules alone do not explain the difference; messages or settings also changed.".to_owned()
+                "release rules alone do not explain the difference; messages or settings also changed."
+                    .to_owned()
             }
             _ => format!("{} makes the difference.", self.in_words(str::to_owned)),
         };
@@ -109,23 +116,25 @@ impl Deciding {
 /// The number of seeds suggested to the user for seeing that a result depends on the seed.
 const SEEDS_TO_SEE: u64 = 50;
 
-/// The number of additional seeds that must show the same difference.
+/// The number of additional seeds with which two releases must show the same difference in their results.
 const CONFIRMING_SEEDS: u64 = 3;
-/// The number of seeds with which two eras are run if the verdict of one varies with the seed.
+/// The number of seeds with which two releases are run if the result of one release varies with the seed.
 const SAMPLED_SEEDS: u64 = 32;
-/// The number of those seeds that must show the difference, with no seed showing the reverse. If both directions are
-/// equally likely, this happens by chance once in 32 times.
+/// The number of sampled seeds with which two releases must show the same difference in their results, with no seed
+/// showing the reverse. If both directions are equally likely, this happens by chance once in 32 times.
 const MIN_DIFFERING_SEEDS: usize = 6;
 
-/// Returns the entries of the file's `read` list. Rules named there are tried first.
+/// Returns the entries of the scenario file's further reading (`read`). Release-dependent rules named there are tried
+/// first as the reason for different results.
 fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
     ready.scenario().read.iter().map(|read| what_is_read(read)).collect()
 }
 
-/// Finds the cause of the difference between two eras with different verdicts.
+/// Finds the release-dependent rules that give a scenario different results in two releases.
 fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
     let seeds = match is_stable(runs, earlier)? && is_stable(runs, later)? {
-        // If both verdicts are stable, a few more seeds show whether a rule does more than shift the timing.
+        // If both results are stable across seeds, a few more seeds show whether swapping a release-dependent rule does
+        // more than shift the timing.
         true => (1..=CONFIRMING_SEEDS).collect(),
         false => match from_many_seeds(runs, earlier, later)? {
             Some(seeds) => seeds,
@@ -153,8 +162,8 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
     Ok(Deciding::default())
 }
 
-/// Returns the indexes of the rules whose values differ between two eras. KRaft rules count only if both eras use
-/// KRaft.
+/// Returns the indexes of the release-dependent rules whose values differ between two releases. KRaft rules count only
+/// if both releases use KRaft.
 fn differing(ready: &ValidScenario, one: &Era, other: &Era) -> Vec<usize> {
     let has_quorum = [one, other].into_iter().all(|era| eras::has_quorum(ready.scenario(), era));
     let (one, other) = (one.rules.values(), other.rules.values());
@@ -163,7 +172,7 @@ fn differing(ready: &ValidScenario, one: &Era, other: &Era) -> Vec<usize> {
     (0..one.len()).filter(|index| one[*index] != other[*index]).filter(is_asked).collect()
 }
 
-/// Returns whether an era ends with the same verdict with other seeds.
+/// Returns whether the scenario has the same result in a release when it is run with other seeds.
 fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     for more in 1..=CONFIRMING_SEEDS {
         if runs.plain(came.0, more)?.is_none_or(|is| !alike(&is, came.1)) {
@@ -173,8 +182,9 @@ fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     Ok(true)
 }
 
-/// Compares two eras of which one has a varying verdict. Returns some seeds that show the same difference as the first
-/// seed, or `None` if the difference is chance: too few seeds show it, or each era can end with the other's verdict.
+/// Compares two releases when the result of one varies with the seed. Returns some seeds that show the same difference
+/// as the first seed, or `None` if the difference is chance: too few seeds show it, or each release can end with the
+/// other's result.
 fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Option<Vec<u64>>, Spent> {
     let (mut seeds, mut earlier_may, mut later_may) = (Vec::new(), false, false);
     for more in 1..SAMPLED_SEEDS {
@@ -195,7 +205,8 @@ fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Resul
     Ok(is_there.then_some(seeds))
 }
 
-/// Returns the rules of `to` that, each alone, give `from` the verdict of `to`, also with the given seeds.
+/// Returns the release-dependent rules whose value in the release `to` is enough, alone, to give the release `from` the
+/// result of `to`, also with the given seeds.
 fn rules_deciding_alone(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -219,8 +230,8 @@ fn rules_deciding_alone(
     Ok(Vec::new())
 }
 
-/// Returns whether `from`, with one rule of `to`, ends with the verdict of `to` for all the given seeds. If not, the
-/// rule only shifted the timing.
+/// Returns whether the release `from`, with one rule value of the release `to`, ends with the result of `to` for all
+/// the given seeds. If not, that release-dependent rule only shifted the timing.
 fn decides_with_seeds(
     runs: &Runs<'_>,
     from: &Era,
@@ -237,8 +248,8 @@ fn decides_with_seeds(
     Ok(true)
 }
 
-/// Collects the candidates that change the verdict alone, each with the resulting verdict. Bisects: if a set of
-/// candidates changes nothing, none of them is tried alone.
+/// Collects the release-dependent rules among `candidates` that alone change the result of the run, each with the new
+/// result. Bisects: if a set of candidates changes nothing, none of them is tried alone.
 fn collect_effective_rules(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -280,14 +291,15 @@ fn smallest_subset<T: Clone, E>(
 
 type Same = fn(&Verdict, &Verdict) -> bool;
 
-/// Returns the verdict comparisons that distinguish these two verdicts, strictest first.
+/// Returns the comparison functions under which these two run results differ, strictest first.
 fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
     let differ: Vec<Same> =
         [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect();
     differ.into_iter()
 }
 
-/// Returns whether two verdicts have the same violations and losses, ignoring the number of unnamed batches.
+/// Returns whether two run results have the same violations and losses, ignoring the number of lost batches of
+/// generated records.
 fn alike(one: &Verdict, other: &Verdict) -> bool {
     fn lost(verdict: &Verdict) -> BTreeSet<&str> {
         let name = |loss: &'_ String| Batches::parse(loss).is_some();
@@ -301,8 +313,8 @@ fn violations(one: &Verdict, other: &Verdict) -> bool {
     sorted(one) == sorted(other)
 }
 
-/// Finds adjacent eras, in release order, with different verdicts. Returns their indexes in `results` and the cause of
-/// each difference. Runs that were "not reached" are skipped.
+/// Finds adjacent releases in which the scenario has different results. Returns their indexes in `results` and the
+/// reason for each difference. Runs that did not do what the scenario file describes are skipped.
 pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, usize, Deciding)> {
     let mut order: Vec<usize> = (0..results.len()).filter(|index| results[*index].unmet.is_none()).collect();
     order.sort_by_key(|index| results[*index].era.release);
@@ -321,7 +333,8 @@ pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, 
     found
 }
 
-/// The rules that make two releases end differently from this seed. `earlier` is the older release.
+/// Returns the release-dependent rules that make two releases end differently with this seed. `earlier` is the older
+/// release.
 #[deprecated(since = "0.1.1", note = "use `differences`")]
 pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
     let runs = Runs::new(ready, seed, None, &[]);
@@ -329,18 +342,21 @@ pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<
 }
 
 /// Removes each element, from the last to the first, that `do_it` does not need in order to return true.
-#[deprecated(since = "0.1.1", note = "`differences` already returns only the rules that are needed")]
+#[deprecated(
+    since = "0.1.1",
+    note = "`differences` already returns only the release-dependent rules that are needed to change the result"
+)]
 pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
     let Ok(needed) = smallest_subset(all, |some| Ok::<_, std::convert::Infallible>(do_it(some)));
     needed
 }
 
-/// The number of events that a story may always spend on the search, however short its run. It takes a fraction of a
-/// second.
+/// The number of events that may always be simulated to find out why another release ends differently, however short
+/// the printed run is. Simulating them takes a fraction of a second.
 const MIN_SEARCH_EVENTS: u64 = 50_000;
 
-/// Returns the eras of the file's verdicts that are adjacent to this run's era and end differently, each with the
-/// cause.
+/// Returns the releases in the file's `verdicts` that are adjacent to this run's release and have a different result,
+/// each with the reason for the difference.
 pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
@@ -350,9 +366,12 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
     let others = ready.eras.iter().filter(|era| era.release != result.era.release);
     let mut all: Vec<&Era> = others.chain([&result.era]).collect();
     all.sort_by_key(|era| era.release);
-    let place = all.iter().position(|era| era.release == result.era.release).expect("it is among them");
+    let place = all
+        .iter()
+        .position(|era| era.release == result.era.release)
+        .expect("the release of the run is in the list of releases");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
-    // The number of runs that the same command makes to check the verdicts.
+    // The number of runs that the same command makes to check the file's expected results.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
     let runs = Runs::new(
         ready,
@@ -363,7 +382,7 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
     let is: Came<'_> = (&result.era, &result.verdict);
     let mut found = Vec::new();
     for era in beside {
-        let written = ready.verdict(era).expect("it is an era of the verdicts");
+        let written = ready.verdict(era).expect("the file has an expected result for this release");
         if alike(written, is.1) {
             continue;
         }
@@ -374,13 +393,13 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
     found
 }
 
-/// Finds the cause of the difference between the story's era and an era with a different expected verdict. Returns
-/// `None` if there is no difference, or no rule causes it. The cheapest checks come first.
+/// Finds out why the release of the printed run and another release with a different expected result end differently.
+/// Returns `None` if there is no difference, or no release-dependent rule causes it. The cheapest checks come first.
 fn explain_neighbour(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<Deciding>, Spent> {
     if runs.plain(is.0, 1)?.is_none_or(|other| !alike(&other, is.1)) {
         return Ok(Some(Deciding::only(Known::Chance)));
     }
-    // Try the rules named in the file's `read` list before searching.
+    // Before searching all release-dependent rules, try those that the file names as further reading (`read`).
     let (read, values) = (read_of(runs.ready), is.0.rules.values());
     for index in
         differing(runs.ready, is.0, written.0).into_iter().filter(|index| read.contains(values[*index].0))
@@ -405,7 +424,8 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    /// The leader dies three milliseconds after a send. Whether a follower has the record by then depends on the seed.
+    /// A scenario in which the leader dies three milliseconds after a record is sent. Whether a follower has the record
+    /// by then depends on the seed.
     const RACE: &str = r#"{
       "title": "A race",
       "cluster": {

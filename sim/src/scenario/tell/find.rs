@@ -1,10 +1,10 @@
-//! Searches the stories of the course for a question in plain words.
+//! Searches the built-in scenarios for those that answer a user's question.
 //!
 //! 1. Words are normalised: converted to lower case, stripped of endings, and dropped if they are stop words. A setting
 //!    counts as a word, and so does a setting with its value: `acks=1`.
-//! 2. A story's words are weighted by their source: search keywords (`KEYWORDS`), name and title, lesson, settings, and
-//!    other text.
-//! 3. Rare words count more. A story that has a word only in its other text does not match.
+//! 2. A scenario's words are weighted by their source: search keywords (`KEYWORDS`), name and title, lesson, settings,
+//!    and other text.
+//! 3. Rare words count more. A scenario that has a word only in its other text does not match.
 //! 4. A KIP or KAFKA number in the question must match exactly.
 
 use crate::builtin;
@@ -14,7 +14,7 @@ use kafka::rules::original_name;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Search keywords, each with the stories that they should find, best first.
+/// Search keywords, each with the scenarios that they should find, best first.
 const KEYWORDS: &[(&str, &[&str])] = &[
     ("begin beginner first start here introduction", FIRST),
     (
@@ -143,35 +143,35 @@ const STOP_WORDS: &str = " a after all am an and any are as at be been but by ca
     had happen happens has have how i if in into is it its kafka me message messages my no not of on one or our should so some that the their \
     them then there they this time to us use was we what when where which who why will with would you your ";
 
-/// The weight of a word in a story's name, title or `read` list. The next three weights are for its lesson, settings
-/// and other text.
+/// The search weight of a word in a scenario's name, title or `read` list. The next three weights are for its lesson,
+/// settings and other text.
 const TITLE: f64 = 3.0;
 const LESSON: f64 = 2.0;
 const SETTING: f64 = 1.5;
 const OTHER_TEXT: f64 = 0.5;
-/// The weight of a keyword for the first story listed with it. Each later story gets slightly less.
+/// The search weight of a keyword for the first scenario listed with it. Each later scenario gets slightly less.
 const TOPIC: f64 = 5.0;
-/// Stories that score less than this fraction of the best score are omitted.
+/// Scenarios that score less than this fraction of the best score are omitted from the search results.
 const MIN_RELATIVE_SCORE: f64 = 0.45;
 /// The maximum number of search results.
 const MAX_RESULTS: usize = 7;
 
-/// A story of the course.
+/// A built-in scenario, as the search indexes it.
 #[derive(Clone, Debug)]
 pub struct Story {
-    /// The name of the story, such as `truncation/high-watermark`.
+    /// The name of the scenario, such as `truncation/high-watermark`.
     pub name: &'static str,
-    /// The title of the story.
+    /// The title of the scenario.
     pub title: String,
-    /// The lesson of the story, or an empty string if it has none.
+    /// The sentence that says what the scenario teaches, or an empty string if it has none.
     pub lesson: String,
-    /// Related KIPs, issues and files.
+    /// The KIPs, issues and files that the scenario lists as further reading.
     pub read: Vec<String>,
     words: BTreeMap<String, f64>,
 }
 
 impl Story {
-    /// Returns all built-in stories, in reading order.
+    /// Returns all built-in scenarios, in reading order.
     ///
     /// # Panics
     /// If a built-in scenario is not valid JSON. A test reads them all.
@@ -181,12 +181,12 @@ impl Story {
         all
     }
 
-    /// Returns the story's chapter, or an empty string if it has none.
+    /// Returns the course chapter that the scenario belongs to, or an empty string if it has none.
     pub fn chapter(&self) -> &'static str {
         chapter_of(self.name)
     }
 
-    /// Returns the story's description as JSON.
+    /// Returns the scenario's description as JSON.
     pub fn json(&self) -> Value {
         let Story { name, title, lesson, read, .. } = self;
         let file = format!("{}/{name}.json", builtin::SCENARIOS);
@@ -226,7 +226,7 @@ impl Story {
         }
     }
 
-    /// Indexes the settings, with their values, and all text in a JSON value.
+    /// Adds the settings, with their values, and all text in a JSON value to the search index.
     fn index_value(&mut self, key: &str, value: &Value) {
         match value {
             Value::Object(entries) => entries.iter().for_each(|(key, value)| self.index_value(key, value)),
@@ -240,8 +240,8 @@ impl Story {
     }
 }
 
-/// Normalises an entry of a story's `read` list to an issue or a rule's original name. Older files name a rule by its
-/// source file (`src/rules/truncation.rs`).
+/// Normalises an entry of a scenario's further reading (`read`) to an issue or to the original name of a
+/// release-dependent rule. Older files name a rule by its source file (`src/rules/truncation.rs`).
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
     file.map_or(original_name(read).to_owned(), |path| {
@@ -249,8 +249,8 @@ pub fn what_is_read(read: &str) -> String {
     })
 }
 
-/// Returns the stories that match a question, best first. If the question has KIP or KAFKA numbers, only stories that
-/// mention one of them match.
+/// Returns the scenarios that match a question, best first. If the question has KIP or KAFKA numbers, only scenarios
+/// that mention one of them match.
 pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
     let known: BTreeSet<&str> = all.iter().flat_map(|story| story.words.keys().map(String::as_str)).collect();
     // Replace an unknown word with the nearest known word, to tolerate typos.
@@ -258,7 +258,7 @@ pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
         true => Some(word),
         false => near(&word, known.iter().copied().filter(|_| word.len() > 4)).map(str::to_owned),
     };
-    // Stories are indexed under the original names of their rules.
+    // Scenarios are indexed under the original names of release-dependent rules, so convert aliases in the question.
     let question = &question.split_whitespace().map(original_name).collect::<Vec<_>>().join(" ");
     let numbers = issue_numbers(question);
     let asked: BTreeSet<String> =
@@ -290,7 +290,7 @@ pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
         .collect()
 }
 
-/// Returns the KIP and KAFKA numbers in a question, in the form in which stories are indexed: `kip-101`, `kafka-13141`.
+/// Returns the KIP and KAFKA numbers in a question, in the form that the search index uses: `kip-101`, `kafka-13141`.
 fn issue_numbers(question: &str) -> Vec<String> {
     let question = question.to_lowercase();
     let parts: Vec<&str> =

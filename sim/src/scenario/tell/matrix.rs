@@ -1,7 +1,7 @@
-//! The matrix of verdicts by scenario and release, as `trial eras DIR` prints it and as a page (`docs/matrix.md`).
+//! The table of results by scenario and Kafka release, as `trial eras DIR` prints it and as a page (`docs/matrix.md`).
 //!
-//! A scenario has one row for each range of adjacent releases with the same verdict. Only releases that were run, or
-//! that have a verdict in the file, are considered. Other releases inside a range were not run.
+//! A scenario has one row for each range of adjacent releases with the same result. Only releases that were run, or
+//! that have an expected result in the file, are considered. Other releases inside a range were not run.
 
 use crate::scenario::course::{about, chapter_of, link, path_of, place};
 use crate::scenario::file::Verdict;
@@ -12,7 +12,7 @@ use kafka::era::Release;
 /// The outcome of a scenario in one release.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Cell {
-    /// The run ended with this verdict.
+    /// The run ended with these violations and losses, if any.
     Came(Verdict),
     /// A run did not reach its end.
     NotReached,
@@ -31,7 +31,7 @@ impl Cell {
 /// A scenario's path relative to the directory, and its outcome in each release.
 pub type Row = (String, Vec<(Release, Cell)>);
 
-/// Returns the rows of the verdicts that the files expect, in reading order.
+/// Returns the table rows with the results that the scenario files expect, in reading order.
 pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
     let cells = all.iter().map(|ready| {
         let cells = ready.eras.iter().zip(&ready.scenario().verdicts.0);
@@ -40,11 +40,11 @@ pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
     rows(all, directory, cells)
 }
 
-/// The suffix that marks the name of a scenario that overrides a rule.
+/// The suffix that marks the name of a scenario that overrides a release-dependent rule.
 pub(super) const OVERRIDDEN: &str = "*";
 const OVERRIDES: &str = "* overrides a rule of the release";
 
-/// Pairs each scenario with its cells, and returns the rows in reading order.
+/// Pairs each scenario with its outcome in each release, and returns the table rows in reading order.
 pub fn rows(
     all: &[ValidScenario],
     directory: &str,
@@ -82,7 +82,7 @@ fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Formats the matrix as a text table.
+/// Formats the results by scenario and release as a text table.
 pub fn matrix(rows: &[Row]) -> String {
     let mut lines = vec![["scenario", "releases", "verdict"].map(str::to_owned).to_vec()];
     let mut chapter = "";
@@ -104,7 +104,8 @@ pub fn matrix(rows: &[Row]) -> String {
     text
 }
 
-/// Returns the matrix page as Markdown: an introduction, a table of contents, and a table for each chapter.
+/// Returns the page of results by scenario and release as Markdown: an introduction, a table of contents, and a table
+/// for each chapter.
 pub fn matrix_page(all: &[ValidScenario], directory: &str) -> String {
     let mut contents = String::new();
     let mut text = String::new();

@@ -1,4 +1,5 @@
-//! The matrix of verdicts as JSON, for scripts and the web site. Each violated property is abbreviated to a letter.
+//! The table of results by scenario and Kafka release as JSON, for scripts and the web site. Each violated property is
+//! abbreviated to a letter.
 
 use super::matrix::{Cell, OVERRIDDEN, Row};
 use crate::checkers::PROPERTIES;
@@ -6,8 +7,8 @@ use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the matrix as JSON: the releases, the legend of letters, and each scenario's cells, which refer to releases
-/// by index.
+/// Returns the results by scenario and release as JSON: the releases, the letter that abbreviates each property, and
+/// each scenario's outcomes, which refer to releases by index.
 pub fn matrix_json(rows: &[Row]) -> Value {
     let letters = letters(rows);
     let cells = rows.iter().flat_map(|(_, cells)| cells);
@@ -40,7 +41,8 @@ fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
     names.zip(('A'..='Z').chain('a'..='z')).collect()
 }
 
-/// Abbreviates a cell: the letters of up to two violated properties, or the first letter and `+` if there are more.
+/// Abbreviates the outcome of a scenario in one release: the letters of up to two violated properties, or the first
+/// letter and `+` if there are more.
 fn sign(cell: &Cell, letters: &BTreeMap<&str, char>) -> String {
     let Cell::Came(verdict) = cell else { return "?".to_owned() };
     let violated: Vec<char> =

@@ -1,5 +1,5 @@
-//! Reporting on scenario runs: verdict comparison, stories and tables, comparisons between runs, and generated
-//! documentation pages.
+//! Reporting on scenario runs: comparison with the expected result, printed runs and tables, comparisons between runs,
+//! and generated documentation pages.
 
 pub mod compare;
 pub mod course;

@@ -13,7 +13,7 @@ use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// The maximum length of an example. Longer examples are omitted.
+/// The maximum length of an example in the help for scenario files. Longer examples are omitted.
 const LONGEST_EXAMPLE: usize = 100;
 
 const STEPS: &str = "Steps: each step has one verb, as in { \"kill\": \"broker-1\" }. Time passes in `run_for` and \
@@ -26,7 +26,8 @@ const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` check
 const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides one without editing \
      the file. A file may also name other Kafka settings, but they have no effect on the simulation.";
 
-/// Keys that can appear next to a condition and that the schema does not describe: verb, key and description.
+/// Keys that can appear next to a condition and that the schema does not describe. Each entry has the verb, the key and
+/// its description.
 const CONDITION_OPTIONS: [(&str, &str, &str); 4] = [
     (
         "run_until",
@@ -74,14 +75,14 @@ const OF_APPLICATIONS: [(&str, &str); 9] = [
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
-    /// The original name, if `name` is a plain name. A search also matches it.
+    /// The original name of the verb or condition, if `name` is an alias. A search also matches the original name.
     older_name: Option<String>,
     about: String,
     parts: Vec<(String, String)>,
     example: Option<String>,
 }
 
-/// The shortest example of each verb and condition, by scope and plain name.
+/// The shortest example of each verb and condition, keyed by its [`Scope`] and by the name that the help shows.
 type Examples = BTreeMap<(Scope, String), String>;
 
 /// A section of the reference: its heading and its entries.
@@ -100,12 +101,14 @@ pub fn conditions(wanted: &str) -> Option<String> {
     text(forms(&[(CONDITIONS, Scope::Condition)]), wanted)
 }
 
-/// Builds one section from the schema for each pair of heading and scope.
+/// Builds one section of the help for scenario files from the JSON Schema, for each pair of heading and [`Scope`].
 fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
     let schema = strict_schema();
     let examples = examples();
     let part = |(head, scope): &(&str, Scope)| {
-        let definition = schema.pointer(scope.schema_pointers()[0]).expect("the schema has this scope");
+        let definition = schema
+            .pointer(scope.schema_pointers()[0])
+            .expect("the JSON Schema has a definition for steps and for conditions");
         let forms = definition["oneOf"].as_array().into_iter().flatten();
         let entries = forms.filter_map(|form| entry(&schema, *scope, form, &examples)).collect();
         Part { head: (*head).to_owned(), entries }
@@ -132,7 +135,7 @@ pub fn settings(wanted: &str) -> Option<String> {
         let parts = parts_of(&schema, &schema["$defs"][kind]);
         parts.into_iter().map(|(name, about)| plain(&name, &about)).collect::<Vec<_>>()
     };
-    let newest = with_zookeeper().next_back().expect("a release can run");
+    let newest = with_zookeeper().next_back().expect("at least one supported release has ZooKeeper");
     let part = |head: &str, entries: Vec<Entry>| Part { head: head.to_owned(), entries };
     let parts = vec![
         part(SETTINGS, Vec::new()),
@@ -159,10 +162,13 @@ pub fn settings(wanted: &str) -> Option<String> {
     text(parts, wanted)
 }
 
-/// Builds the entry for one verb or condition of the schema. Returns `None` for an older name, which the entry of the
-/// plain name mentions.
+/// Builds the help entry for one verb or condition of the JSON Schema. Returns `None` for an older name, which the
+/// entry of the newer name mentions.
 fn entry(schema: &Value, scope: Scope, form: &Value, examples: &Examples) -> Option<Entry> {
-    let name = form["required"][0].as_str().expect("a form requires its name").to_owned();
+    let name = form["required"][0]
+        .as_str()
+        .expect("the schema of a verb or condition lists its name under `required`")
+        .to_owned();
     if scope.plain(&name) != name {
         return None;
     }
@@ -227,7 +233,7 @@ fn default_of(known: &Definition) -> String {
             runs.push((value, release.line()));
         }
     }
-    let (newest, earlier) = runs.split_first().expect("a release can run");
+    let (newest, earlier) = runs.split_first().expect("there is at least one supported release");
     let earlier: Vec<String> =
         earlier.iter().map(|(value, line)| format!("; up to {line}: {value}")).collect();
     format!("{}{}", newest.0, earlier.concat())
@@ -283,7 +289,7 @@ fn keep(scope: Scope, name: &str, argument: &Value, found: &mut Examples) {
     }
 }
 
-/// Formats the sections. If `wanted` is not empty, only matching entries and their headings are included.
+/// Formats the sections of the help. If `wanted` is not empty, only matching entries and their headings are included.
 fn text(parts: Vec<Part>, wanted: &str) -> Option<String> {
     let is_wanted = |entry: &Entry| {
         entry.name.contains(wanted) || entry.older_name.iter().any(|name| name.contains(wanted))

@@ -1,4 +1,5 @@
-//! Formats the result of a run: as a story, as a row in the table of eras, and as JSON.
+//! Formats the result of a run: as a readable story of its events, as a row in the table that compares releases, and as
+//! JSON.
 
 use super::setup;
 use crate::checkers::client_side::{anomalies, duplicates_and_disorder};
@@ -18,12 +19,13 @@ use serde_json::{Value, json};
 /// The label of a run with overridden settings that continued after an expectation of the file failed.
 pub const ELSEWHERE: &str = "not as in the file";
 
-/// The maximum total width of the rule columns in a table of eras. The rest of the page is for the outcome.
+/// The maximum total width of the columns for release-dependent rules in the table that compares releases. The rest of
+/// the page is for the outcome.
 const ROOM_FOR_RULES: usize = 72;
 
-/// The story of a recorded run, with its verdict.
+/// Formats the recorded events of a run as a readable story, followed by the result of the run.
 pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
-    // The effect on clients comes first, then the verdict.
+    // The effect on clients is printed first, then the violations and losses.
     let mut verdict = vec![format!("clients: {}", result.figures.in_words())];
     verdict.extend(noticed_by_clients(result));
     let mut judged = format!("verdict: {}", judged(result));
@@ -36,8 +38,8 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     }
     verdict.push(judged);
     verdict.extend(reasons);
-    // The lesson applies only to the run that the file describes, not to one with overridden settings or one that ended
-    // early.
+    // The sentence that says what the scenario teaches (`lesson`) applies only to the run that the file describes, not
+    // to one with overridden settings or one that ended early.
     let is_as_told = result.unmet.is_none() && ready.set.is_empty();
     let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
@@ -46,10 +48,10 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
 }
 
-/// The maximum number of records named for each kind of anomaly.
+/// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
 const MOST_NAMED: usize = 6;
 
-/// Describes the anomalies that clients could observe, and why the verdict may not count them as violations.
+/// Describes the anomalies that clients could observe, and why the result of the run may not count them as violations.
 fn noticed_by_clients(result: &RunResult) -> Option<String> {
     let anomalies = anomalies(&result.world.checks);
     let told = anomalies.iter().map(|anomaly| {
@@ -64,12 +66,12 @@ fn noticed_by_clients(result: &RunResult) -> Option<String> {
     (!told.is_empty()).then(|| format!("clients noticed: {}", told.join("; ")))
 }
 
-/// Returns the story of a recorded run up to the point where it was aborted.
+/// Formats the recorded events of a run as a readable story, up to the point where the run was aborted.
 pub fn story_so_far(ready: &ValidScenario, aborted: &Aborted, zoom: Zoom, color: bool) -> String {
     render_story(ready, &aborted.era, &aborted.world, None, Vec::new(), zoom, color)
 }
 
-/// Returns the story of a recorded run that an observer stopped early. It has no verdict.
+/// Formats the recorded events of a run that an observer stopped early as a readable story, without a final result.
 pub fn story_until(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     render_story(ready, &result.era, &result.world, None, Vec::new(), zoom, color)
 }
@@ -85,9 +87,10 @@ fn render_story(
 ) -> String {
     let scenario = ready.scenario();
     let own = Rules::of(era.release).values();
-    // The heading lists only the rules that override those of the release.
+    // The heading lists only the release-dependent rules whose values differ from the release's own values.
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
-    // These lines are printed in the heading, so the reader sees the set-up before any question.
+    // These lines are printed in the heading, so the reader sees the cluster set-up before any question that the
+    // scenario asks.
     let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
     tell(&StoryInput {
         title: &scenario.title,
@@ -109,12 +112,12 @@ pub fn in_full(result: &RunResult) -> String {
     summarise(result, [result.figures.damage(), result.figures.left_over()].concat())
 }
 
-/// The verdict of a run, and whether its end was reached.
+/// Describes the violations and losses of a run, and whether the run reached its end.
 pub fn judged(result: &RunResult) -> String {
     summarise(result, Vec::new())
 }
 
-/// Returns the verdict of a run without the names and counts of lost records, for grouping the runs of many seeds.
+/// Describes the result of a run without the names and counts of lost records, for grouping the runs of many seeds.
 pub fn judged_alike(result: &RunResult) -> String {
     let lost = (!result.verdict.loses.is_empty()).then(|| match causes(result) {
         Some(causes) => format!("loses records by {causes}"),
@@ -181,7 +184,7 @@ pub fn is_broken(result: &RunResult) -> bool {
     !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
 }
 
-/// Names of the records that are kept, in the order in which they were sent.
+/// Returns the names of the records that were written and not lost, in the order in which they were sent.
 fn kept(result: &RunResult) -> String {
     let mut kept = Vec::new();
     let mut others = 0;
@@ -197,10 +200,10 @@ fn kept(result: &RunResult) -> String {
     kept.join(" ")
 }
 
-/// Formats the table of eras. Adjacent eras with the same outcome share a row, which shows the rule values, the records
-/// that are kept and the verdict.
+/// Formats the table that compares Kafka releases. Adjacent releases with the same outcome share a row, which shows the
+/// values of release-dependent rules, the records that were not lost, and the result.
 ///
-/// Rules that cause a difference between verdicts come first, then other rules that were applied. The text below the
+/// Rules that cause a difference between results come first, then other rules that were applied. The text below the
 /// table lists the rules that did not fit, and which rule causes which difference.
 pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     let deciding = if ready.set.is_empty() { differences_of_eras(ready, results) } else { Vec::new() };
@@ -254,7 +257,7 @@ pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     text
 }
 
-/// The table of eras with the columns of these rules.
+/// Formats the rows of the table that compares releases, with one column for each release-dependent rule in `columns`.
 fn rows_of_eras(ready: &ValidScenario, results: &[RunResult], columns: &[usize]) -> String {
     let rules = Rules::list();
     let head = ["era".to_owned()].into_iter();
@@ -302,7 +305,7 @@ fn rows_of_eras(ready: &ValidScenario, results: &[RunResult], columns: &[usize])
 /// Merges the rows of adjacent releases with the same contents: `2.0.1 – 2.4.1`.
 fn merge_adjacent_rows(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     runs.sort_by_key(|(era, _)| era.release);
-    // An era whose clients run a different release keeps its own row.
+    // A run in which the clients use a different release than the brokers keeps its own table row.
     let is_whole = |era: &Era| era.to_string() == era.release.to_string();
     let alike =
         runs.chunk_by(|(era, row), (next, other)| row[1..] == other[1..] && is_whole(era) && is_whole(next));
@@ -316,7 +319,8 @@ fn merge_adjacent_rows(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     alike.map(together).collect()
 }
 
-/// Groups eras with the same outcome into rows of three cells: the eras, the verdict, and whether it is as written.
+/// Groups releases with the same outcome into rows of three cells: the releases, the result, and whether the scenario
+/// file expects that result.
 pub fn by_verdict(runs: &[(String, String, String)]) -> Vec<Vec<String>> {
     let mut rows: Vec<Vec<String>> = Vec::new();
     for (era, verdict, last) in runs {
@@ -332,7 +336,7 @@ fn in_json(unmet: &Unmet) -> Value {
     json!({ "what": unmet.what, "instead": unmet.instead, "place": unmet.place })
 }
 
-/// Returns a run and its story as JSON.
+/// Returns the result of a run and the story of its events as JSON.
 pub fn json_with_story(
     ready: &ValidScenario,
     result: &RunResult,
@@ -382,7 +386,7 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "nameless_losses": result.nameless_losses,
         "expected": expected.map(verdict),
         "differences": differences(expected, result),
-        // Whether the run matches the file's verdict. Null if the file has no verdict for this run.
+        // Whether the run has the result that the file expects. Null if the file gives no expected result for this run.
         "as_expected": expected.map(|expected| differences(Some(expected), result).is_empty()),
         "as_the_file_expects": left_the_file(result).next().is_none(),
         "missed": left_the_file(result).map(Unmet::to_string).collect::<Vec<_>>(),

@@ -1,6 +1,8 @@
-//! Describes the set-up of a scenario for the heading of its story: the cluster, the topics and the client settings.
+//! Describes the set-up of a scenario for the heading of its printed run: the cluster, the topics and the client
+//! settings.
 //!
-//! The description is one paragraph, because stories have a line limit. Internal topics and their settings are omitted.
+//! The description is one paragraph, because a printed run has a line limit. Internal topics and their settings are
+//! omitted.
 
 use crate::scenario::cluster::{ClientSpec, TopicSpec};
 use crate::scenario::eras::has_quorum;
@@ -11,7 +13,8 @@ use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use serde_json::Value;
 
-/// The maximum number of topics, and of clients of one kind, that are described. The others are only counted.
+/// The maximum number of topics, and of clients of one kind, that the heading of a printed run describes. The others
+/// are only counted.
 const MAX_DESCRIBED: usize = 6;
 
 /// The maximum number of partitions or topics that are listed as the value of one setting.
@@ -61,7 +64,7 @@ fn topic_items(spec: &TopicSpec) -> Vec<String> {
 /// Returns a client's entry in the file as `name=value` items.
 fn client_items(spec: &ClientSpec) -> Vec<String> {
     let Ok(Value::Object(fields)) = serde_json::to_value(spec) else { return Vec::new() };
-    // The start position is omitted, because the first fetch in the story shows it.
+    // The consumer's start position is omitted, because the first fetch in the printed run shows it.
     let fields = fields.iter().filter(|(name, _)| name.as_str() != "from");
     fields.map(|(name, value)| format!("{name}={}", format_value(value))).collect()
 }

@@ -153,7 +153,8 @@ fn an_outage_reports_its_longest_and_total_time() {
     assert_eq!(twice.leaderless().millis(), 30022, "tables have the longest");
 }
 
-/// Runs a sweep and returns, for each row, the cells under the given column headings.
+/// Runs a scenario with each of the `values` of a setting and returns, for each table row, the cells under the given
+/// column headings.
 fn sweep(cluster: &str, steps: &str, setting: &str, values: &[&str], heads: &[&str]) -> Vec<Vec<String>> {
     let rows = values.iter().map(|value| {
         let ready = ready(cluster, steps, "", &[(setting, value)]);
@@ -264,7 +265,7 @@ fn a_value_from_many_seeds_has_its_median_its_worst_and_the_seed_of_that() {
     let number = |key: &str| wait[key].as_u64().unwrap_or_else(|| panic!("no {key} in {wait}"));
     assert!(number("least") <= number("median") && number("median") <= number("most"), "{wait}");
     assert!(number("least") < number("most"), "{wait}");
-    // Running the reported seed reproduces the maximum.
+    // Running the reported seed again reproduces the reported maximum value.
     let seed = number("seed_of_most");
     let again = run(&ready(THREE, steps, "", &[("min.insync.replicas", "1")]), seed);
     assert_eq!(again.figures.leaderless().0, number("most"));

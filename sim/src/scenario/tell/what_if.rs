@@ -1,7 +1,7 @@
 //! Runs the variations listed in a scenario's `what_if`, and prints one table of what fails in each.
 //!
-//! A variation changes the release, settings or rules, or several of these. Like every run with overridden settings
-//! ([`crate::scenario::given`]), it continues after a failed expectation.
+//! A variation changes the release, settings or release-dependent rules, or several of these. Like every run with
+//! overridden settings ([`crate::scenario::given`]), a variation continues after a failed expectation.
 
 use crate::checkers::client_side::anomalies;
 use crate::figures::Figures;
@@ -24,25 +24,30 @@ use std::sync::Arc;
 pub struct WhatIf {
     /// A description of the variation, which labels its row in the table.
     pub say: String,
-    /// The release to run, instead of the first release of the verdicts.
+    /// The release to run, instead of the first release in `verdicts`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub era: Option<String>,
     /// Settings, as `--set` takes them: `max.poll.records`, `consumer-1.threads`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub set: Table<Setting>,
-    /// Rule overrides, as a map from rule name to value.
+    /// Overrides of release-dependent behaviour: a map from rule name to value.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub rules: Table<String>,
 }
 
 objects!(WhatIf);
 
-/// Applies a variation to a scenario, and validates the result for the variation's era.
+/// Applies a variation (`what_if`) to a scenario, and validates the result for the variation's Kafka release.
 ///
 /// # Errors
 /// If the variation names an invalid release, setting or rule.
 pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<ValidScenario, Problem> {
-    let first = parsed.scenario.verdicts.names().next().expect("a scenario has verdicts");
+    let first = parsed
+        .scenario
+        .verdicts
+        .names()
+        .next()
+        .expect("a valid scenario lists at least one release in `verdicts`");
     let era = eras::read(change.era.as_deref().unwrap_or(first))?;
     let given: Vec<(String, String)> =
         change.set.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect();
@@ -50,7 +55,7 @@ pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<ValidScenario, Proble
     validate_with(Parsed { scenario, ..parsed.clone() }, Some(&era), &change.rules.0, &given)
 }
 
-/// The outcome of one run: its verdict, its undelivered records, and the anomalies that clients observed.
+/// The outcome of one run: its violations and losses, its undelivered records, and the anomalies that clients observed.
 struct Outcome {
     verdict: Verdict,
     damage: [u64; 4],
@@ -82,7 +87,7 @@ pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult) -> String {
     let mut rows = vec![("unchanged".to_owned(), as_it_is.era.to_string(), Some(Outcome::of(as_it_is)))];
     rows.extend(changes.iter().map(|change| {
         let ready = changed(&ready.parsed, change).expect("validation has checked every variation");
-        let era = ready.asked.as_ref().expect("a variation always has an era");
+        let era = ready.asked.as_ref().expect("a `what_if` variation is always validated for one release");
         (change.say.clone(), era.to_string(), run_regardless(&ready, era, seed).as_ref().map(Outcome::of))
     }));
     let all = || rows.iter().filter_map(|(.., came)| came.as_ref());

@@ -1,19 +1,20 @@
-//! Plain names for some words of the scenario format.
+//! Aliases for some keywords of the scenario format. An alias is called the plain name, as opposed to the original
+//! name.
 //!
-//! A file may use either name of a word. The parser converts a plain name to the original name, so the rest of Trial
+//! A file may use either name of a keyword. The parser converts an alias to the original name, so the rest of Trial
 //! sees only original names. Trial also writes the original names, because other programs read its files. Help texts
-//! and error messages show the plain names. For the plain names of rules, see [`kafka::rules::plain_name`].
+//! and error messages show the aliases. For the aliases of release-dependent rules, see [`kafka::rules::plain_name`].
 
 use kafka::rules::plain_name;
 use serde::de::Error;
 use serde_json::{Value, json};
 
-/// The part of a scenario file in which a word is valid.
+/// The part of a scenario file in which a keyword is valid.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Scope {
     /// A key at the top level of the file.
     File,
-    /// A verb, or a key next to a verb.
+    /// The verb of a scenario step, such as `kill`, or a key next to the verb.
     Step,
     /// The name of a condition.
     Condition,
@@ -21,7 +22,7 @@ pub enum Scope {
     Fault,
 }
 
-/// The words that have two names: the scope, the original name and the plain name.
+/// The keywords of the scenario format that have an alias. Each entry has the scope, the original name and the alias.
 const ALIASES: &[(Scope, &str, &str)] = &[
     (Scope::File, "told", "story_release"),
     (Scope::File, "may_miss", "allow_no_effect"),
@@ -36,23 +37,24 @@ const ALIASES: &[(Scope, &str, &str)] = &[
 ];
 
 impl Scope {
-    /// Returns the original and the plain name of a word that has both. `word` may be either name.
+    /// Returns the original name and the alias of a keyword that has both. `word` may be either name.
     fn names(self, word: &str) -> Option<(&'static str, &'static str)> {
         let found = ALIASES.iter().find(|alias| alias.0 == self && (alias.1 == word || alias.2 == word));
         found.map(|(_, original, plain)| (*original, *plain))
     }
 
-    /// Returns the plain name of a word, or the word itself if it has only one name.
+    /// Returns the alias of a scenario keyword, or the keyword itself if it has only one name.
     pub fn plain(self, word: &str) -> &str {
         self.names(word).map_or(word, |(_, plain)| plain)
     }
 
-    /// Returns the original name of a word, or the word itself if it has only one name.
+    /// Returns the original name of a scenario keyword, or the keyword itself if it has only one name.
     pub fn original(self, word: &str) -> &str {
         self.names(word).map_or(word, |(original, _)| original)
     }
 
-    /// Returns the JSON pointers to the parts of the schema that list the words of this scope, the main part first.
+    /// Returns the JSON pointers to the parts of the scenario schema that list the keywords of this scope, the main
+    /// part first.
     pub fn schema_pointers(self) -> &'static [&'static str] {
         match self {
             Scope::File => &[""],
@@ -63,25 +65,27 @@ impl Scope {
     }
 }
 
-/// Returns whether `word` is the plain name of the rule or format word `original`, in any scope.
+/// Returns whether `word` is the alias of `original`, which is a release-dependent rule or a scenario keyword of any
+/// scope.
 pub fn is_plain_name(word: &str, original: &str) -> bool {
     plain_name(original) == Some(word) || ALIASES.iter().any(|alias| alias.1 == original && alias.2 == word)
 }
 
-/// Converts the keys of one JSON object to their original names.
+/// Converts aliases among the keys of one JSON object to their original names.
 pub struct Keys {
     scope: Scope,
-    /// The original names of the keys read so far, for words with two names only.
+    /// The original names of the keys read so far. Only keys that have an alias are listed.
     seen: Vec<&'static str>,
 }
 
 impl Keys {
-    /// Creates a converter for one object in this scope.
+    /// Creates a converter from aliases to original key names, for one JSON object in this part of a scenario file.
     pub fn new(scope: Scope) -> Keys {
         Keys { scope, seen: Vec::new() }
     }
 
-    /// Returns the original name of the object's next key. Fails if a word with two names appears twice.
+    /// Returns the original name of the object's next key. Fails if a key that has an alias appears twice, under either
+    /// name.
     pub fn original<E: Error>(&mut self, key: &str) -> Result<String, E> {
         let Some((original, plain)) = self.scope.names(key) else { return Ok(key.to_owned()) };
         if self.seen.contains(&original) {
@@ -94,7 +98,8 @@ impl Keys {
     }
 }
 
-/// Adds every plain name to the schema of a scenario, before its original name. The plain name gets the description.
+/// Adds every keyword alias to the JSON Schema of scenario files, before its original name. The alias gets the
+/// description.
 pub fn add_to_schema(schema: &mut Value) {
     for (scope, original, plain) in ALIASES.iter().copied() {
         for pointer in scope.schema_pointers() {
@@ -106,7 +111,8 @@ pub fn add_to_schema(schema: &mut Value) {
     }
 }
 
-/// Adds a copy of an enum variant under its plain name. Returns false if `schema` has no variant `original`.
+/// Adds a copy of an enum variant to a JSON Schema, under its alias `plain`. Returns false if `schema` has no variant
+/// `original`.
 fn add_variant(schema: &mut Value, original: &str, plain: &str) -> bool {
     let Some(forms) = schema.get_mut("oneOf").and_then(Value::as_array_mut) else { return false };
     let is_variant = |form: &Value| form["const"] == original || form["required"][0] == original;
@@ -125,8 +131,8 @@ fn add_variant(schema: &mut Value, original: &str, plain: &str) -> bool {
     true
 }
 
-/// Adds a copy of an optional key under its plain name, to an object or to every variant of an enum. The schema then
-/// rejects an object that has both names.
+/// Adds a copy of an optional key under its alias `plain`, to the schema of an object or of every variant of an enum.
+/// The schema then rejects an object that has both names.
 fn add_optional_key(schema: &mut Value, original: &str, plain: &str) {
     let add = |object: &mut Value| {
         let properties = object["properties"].as_object_mut().expect("the schema describes an object");
@@ -144,7 +150,7 @@ fn add_optional_key(schema: &mut Value, original: &str, plain: &str) {
     schema["not"] = json!({ "anyOf": rejected });
 }
 
-/// Replaces the description of an original name with a reference to the plain name.
+/// Replaces the schema's description of a keyword's original name with a reference to its alias.
 fn describe_as_older(schema: &mut Value, plain: &str) {
     schema["description"] = format!("The older name of `{plain}`.").into();
 }

@@ -9,7 +9,7 @@
 //! that has the same effect, and writing always uses the current format number.
 //!
 //! Both formats were released before files had a format number. A file that has no number and uses `drop` is therefore
-//! run in both formats, and is read as format 1 if only that format gives the expected verdicts.
+//! run in both formats, and is read as format 1 if only that format gives the expected results.
 
 use super::aliases::{Keys, Scope};
 use super::parse::Parsed;
@@ -87,7 +87,7 @@ fn convert_from_format_1(steps: &mut [Step]) -> bool {
     changed
 }
 
-/// How well the runs of a file match its verdicts, from best to worst.
+/// How well the runs of a scenario file match its expected results, from best to worst.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Ending {
     AsWritten,
@@ -113,8 +113,8 @@ fn has_number(parsed: &Parsed) -> bool {
     parsed.positions.exactly(&Path::default().key(KEY)).is_some()
 }
 
-/// Reads a file without a format number as format 1 if its verdicts require that. Only a file that uses `drop` is run
-/// to find out.
+/// Reads a scenario file without a format number as format 1 if only that format gives its expected results. Only a
+/// file that uses `drop` is run to find out.
 pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if has_number(&parsed) {
         return parsed;
@@ -128,7 +128,7 @@ pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if current != Ending::AsWritten && ending(&old) < current { old } else { parsed }
 }
 
-/// The note for a file that [`migrated`] has read as format 1.
+/// Returns the notice for the user that [`migrated`] has read a scenario file as format 1.
 pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
     fn converted(steps: &[Step], path: &Path, positions: &Positions) -> Option<usize> {
         steps.iter().enumerate().find_map(|(index, step)| match step.bare() {
@@ -192,8 +192,8 @@ impl<'de> de::Deserialize<'de> for Scenario {
     }
 }
 
-/// The entries of a file under their original names, without the format number. The number is not a field of
-/// [`Scenario`], so it is stored here.
+/// The top-level entries of a scenario file, with aliases converted to original key names and without the format
+/// number. The number is not a field of [`Scenario`], so it is stored here.
 struct WithoutNumber<A> {
     map: A,
     number: Option<u64>,

@@ -65,7 +65,8 @@ pub fn in_grammar(
         let blank = text[bytes.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' });
         let blank: String = blank.collect();
         let room = " ".repeat(instead.len());
-        // Stop if the placeholder does not fit, or if the part is already the placeholder.
+        // Stop if the placeholder is longer than the invalid text that it should replace, or if that text is already
+        // the placeholder.
         if !blank.contains(&room) || text[bytes.clone()].trim() == instead {
             break;
         }

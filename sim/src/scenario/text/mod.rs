@@ -2,9 +2,9 @@
 //!
 //! [`source`] reads a file within size limits, and [`parse`] turns it into a scenario. `tagged` reads `{"verb":
 //! argument}`, and `strict` rejects extra forms that serde would accept. `mistakes`, `numbers` and `slips` make parse
-//! errors readable. `serialize` and [`mod@write`] write a scenario, such as a generated plan, to a file. [`edit`]
+//! errors readable. `serialize` and [`mod@write`] write a scenario, such as a generated one, to a file. [`edit`]
 //! removes or renames names in steps. `spelling` accepts comments and other common spellings. `format` handles the
-//! format number and migrates older files. `aliases` has the plain names of words of the format.
+//! format number and migrates older files. `aliases` has the aliases of the format's keywords.
 
 pub(in crate::scenario) mod aliases;
 pub mod edit;

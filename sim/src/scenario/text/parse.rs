@@ -76,7 +76,7 @@ fn path_of(path: &serde_path_to_error::Path) -> Path {
     })
 }
 
-/// Reads a scenario file, and validates it for the releases of its verdicts and for the release `asked`.
+/// Reads a scenario file, and validates it for the releases listed in its `verdicts` and for the release `asked`.
 ///
 /// # Errors
 /// The first problem in the file.
@@ -141,7 +141,7 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
     let end = source.byte_of(error.line(), error.column());
     let place = token_before(json, end);
     let problem = match parts(said) {
-        // A recording starts with one of these keys.
+        // A recording of a real cluster starts with one of these JSON keys.
         SerdeMessage::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
                 .help(format!("replay it with `trial compare {}`", source.name))
@@ -305,7 +305,7 @@ fn token_before(text: &str, end: usize) -> Range<usize> {
     while !text.is_char_boundary(end) {
         end += 1;
     }
-    // Do not mark a string that starts on an earlier line.
+    // In the error message, do not underline a string that starts on an earlier line.
     if text[start..end].contains('\n') { end..end } else { start..end }
 }
 

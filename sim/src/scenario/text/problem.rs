@@ -15,7 +15,7 @@ use std::sync::Arc;
 pub struct Problem {
     /// One sentence that says what is wrong.
     pub what: String,
-    /// A short label for the marked position.
+    /// A short label for the position that the error message underlines.
     pub label: Option<&'static str>,
     /// Help lines: the expected values, a suggested name, or how to fix the error.
     pub help: Vec<String>,
@@ -52,7 +52,7 @@ impl Problem {
         self
     }
 
-    /// Sets the label of the marked position.
+    /// Sets the label of the position that the error message underlines.
     #[must_use]
     pub fn label(mut self, label: &'static str) -> Problem {
         self.label = Some(label);

@@ -46,7 +46,7 @@ pub fn almost_json(
             here(1),
             "a comment cannot start here".to_owned(),
             "in a scenario, a comment starts with `//` or is enclosed in `/*` and `*/`; a recording \
-                 cannot have comments"
+                 of a real cluster cannot have comments"
                 .to_owned(),
         ),
         Some(quote @ ('\'' | '`' | '´' | '‘' | '’' | '‚' | '“' | '”' | '„' | '«' | '»' | '″')) => {

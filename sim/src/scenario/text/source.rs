@@ -263,7 +263,8 @@ pub(super) struct ValueSpan {
 }
 
 impl ValueSpan {
-    /// Returns the child at `segment`. Paths use original names, so a key is also looked up under its plain name.
+    /// Returns the child of this JSON value at `segment`. Paths use the original key names, so a key is also looked up
+    /// under its alias.
     fn child(&self, segment: &Segment) -> Option<&ValueSpan> {
         let is_alias = |part: &Segment| match (part, segment) {
             (Segment::Key(written), Segment::Key(original)) => is_plain_name(written, original),
@@ -296,7 +297,7 @@ impl Positions {
         Some(if path.0.of_key { spot.key.clone() } else { spot.value.clone() })
     }
 
-    /// Returns the outermost value.
+    /// Returns the byte ranges of the outermost JSON value.
     pub(super) fn root(&self) -> &ValueSpan {
         &self.0
     }

@@ -76,7 +76,8 @@ struct Rewriter<'a> {
 }
 
 impl<'a> Rewriter<'a> {
-    /// Rewrites a value and its children. `allowed` are the alternatives that the schema has for the value.
+    /// Rewrites the alternative spellings in a JSON value and its children. `allowed` are the alternatives that the
+    /// schema has for the value.
     fn value(&mut self, spot: &ValueSpan, allowed: &[&'a Value]) {
         if let Some(spelling) = self.string_at(&spot.value).and_then(|given| strict_spelling(given, allowed))
         {
@@ -137,8 +138,8 @@ fn has_type(form: &Value, kind: &str) -> bool {
     }
 }
 
-/// Corrects the case of the keywords that serde reads as plain strings: properties, rules, and `all` after `release`.
-/// Also converts plain rule names to the original names.
+/// Corrects the letter case of the keywords that serde reads as strings: the names of properties and of
+/// release-dependent rules, and `all` after `release`. Also converts rule aliases to the original names.
 pub(super) fn respell_names(scenario: &mut Scenario) {
     let violated = scenario.verdicts.0.iter_mut().flat_map(|(_, verdict)| &mut verdict.violates);
     for name in violated.chain(&mut scenario.in_force) {

@@ -17,7 +17,7 @@ use std::marker::PhantomData;
 pub trait Tagged: Sized {
     /// A sentence for error messages that says how a value is written.
     const WHAT: &'static str;
-    /// The scope in which the plain names of the object's keys are looked up.
+    /// The part of a scenario file whose keyword aliases apply to this object's keys.
     const SCOPE: Scope;
 
     /// Deserializes the enum from the entry that names its variant.
@@ -75,7 +75,7 @@ pub fn deserialize<'de, T: Tagged, D: Deserializer<'de>>(deserializer: D) -> Res
     deserializer.deserialize_map(One(PhantomData))
 }
 
-/// Reads the value of a key into `slot`, and fails if the key appears twice.
+/// Reads the value of a JSON key into the variable `slot`, and fails if the key appears twice.
 pub fn once<'de, T: Deserialize<'de>, A: MapAccess<'de>>(
     slot: &mut Option<T>,
     key: &str,

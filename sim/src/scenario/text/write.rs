@@ -19,7 +19,8 @@ pub fn write(scenario: &Scenario) -> String {
     harmless_page(&layout(&entries(scenario)), false).into_owned()
 }
 
-/// Returns the text without its format number. Replay lines contain a hash of this text, so it must never change.
+/// Returns the text of a scenario file without its format number. Printed `trial replay` commands contain a hash of
+/// this text, so the text must never change.
 pub(crate) fn without_format(scenario: &Scenario) -> String {
     let mut entries = entries(scenario);
     entries.shift_remove(super::format::KEY);
@@ -29,7 +30,7 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
-        // The order of keys has no meaning in a file, so `told` must name the release whose story is shown.
+        // The order of keys has no meaning in a file, so `told` must name the release whose run is printed by default.
         return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
     let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");

@@ -30,7 +30,7 @@ const SIZE: u32 = 100;
 pub struct Produce {
     /// The partition to send to, or a topic in which the producer chooses a partition for each record.
     pub to: Destination,
-    /// The value of a single record. The story uses the value as the record's name, so it must be unique in the
+    /// The value of a single record. The printed run uses the value as the record's name, so it must be unique in the
     /// scenario.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
@@ -74,7 +74,7 @@ pub struct Consume {
     pub start: Option<StartWord>,
 }
 
-/// Steady traffic: one send per interval, to the partitions or topics in round-robin order.
+/// Steady traffic: a producer sends records once per interval, to the partitions or topics in round-robin order.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Workload {
@@ -83,9 +83,9 @@ pub struct Workload {
     pub by: Option<String>,
     /// The partitions or topics to send to, in round-robin order.
     pub to: Many<Destination>,
-    /// The interval between two sends.
+    /// The interval at which the producer sends records.
     pub every: Span,
-    /// The number of records in each send. Default: 1.
+    /// The number of records that the producer sends in each interval. Default: 1.
     #[schemars(range(min = 1, max = 10_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub records: Option<u32>,
@@ -93,7 +93,7 @@ pub struct Workload {
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<u32>,
-    /// The total number of sends. Give either `count` or `for`.
+    /// How many times the producer sends records. Give either `count` or `for`.
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u64>,
@@ -104,7 +104,7 @@ pub struct Workload {
 
 objects!(Produce, Consume, Workload);
 
-/// Describes a consumer's start position, for the story.
+/// Describes a consumer's start position, for the printed story of the run.
 pub(in crate::scenario) fn describe_start(start: StartAt) -> String {
     match start {
         StartAt::Reset => "the auto.offset.reset position".to_owned(),
@@ -134,7 +134,7 @@ fn amount(records: u64, size: u64, path: &Path) -> Result<(), Found> {
 }
 
 impl Produce {
-    /// Returns the values that the step gives explicitly, in `value` or `values`.
+    /// Returns the record values that the `produce` step gives explicitly, in `value` or `values`.
     fn named(&self) -> impl Iterator<Item = &String> {
         self.value.iter().chain(self.values.iter().flatten())
     }
@@ -282,7 +282,7 @@ impl Workload {
         u64::from(self.records.unwrap_or(1))
     }
 
-    /// Returns the number of sends, and the key (`count` or `for`) that determines it.
+    /// Returns how many times the workload sends records, and the key (`count` or `for`) that determines this number.
     fn sends(&self) -> (u64, &'static str) {
         match (self.count, self.during) {
             (Some(count), _) => (count, "count"),
@@ -336,7 +336,7 @@ impl Verb<Workload> for verb::Workload {
             "workload by {name}: {left} sends of {records} × {size} bytes, one every {every}"
         ));
         let partitions: Vec<TopicPartition> = workload.to.0.iter().map(|partition| partition.0).collect();
-        // With an explicit `count`, no send may be skipped.
+        // With an explicit `count`, all records of the workload must be sent before the run ends.
         let steady = workload.count.is_none();
         let load = Load::Filler { left, records, size, steady };
         run.traffic.add(node, partitions, None, run.world.now(), every.0, load);

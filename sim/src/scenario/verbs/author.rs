@@ -1,4 +1,4 @@
-//! The verbs that add the author's text to the story: `say`, `ask` and `answer`.
+//! The scenario steps that print the author's own text in the story of a run: `say`, `ask` and `answer`.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::sentence;
@@ -11,7 +11,7 @@ use crate::trace::recorder::Voice;
 
 fn say(run: &mut Runner<'_>, voice: Voice, sentence: &Sentence) -> Result<(), Stop> {
     if let Some(text) = sentence.text(run.era) {
-        // With `--set` the result may differ from the answer that the file gives.
+        // With `--set`, the result of the run may differ from the text of the file's `answer` step.
         let is_of_the_file = voice == Voice::Answers && !run.ready.set.is_empty();
         let before = if is_of_the_file { "(with the file's settings) " } else { "" };
         run.world.recorder.say(voice, &format!("{before}{text}"));

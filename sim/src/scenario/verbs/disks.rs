@@ -190,7 +190,7 @@ impl Verb<PowerOff> for verb::PowerOff {
 }
 
 impl Fault {
-    /// Returns the story text for this fault, and the faults to inject into the simulated disk.
+    /// Returns the text that the printed run shows for this fault, and the faults to inject into the simulated disk.
     fn text_and_faults(&self) -> (String, Vec<DiskFault>) {
         match self {
             Fault::Broken => ("fails: EIO".to_owned(), vec![DiskFault::Broken(true)]),
@@ -233,7 +233,7 @@ impl Verb<DiskStep> for verb::Disk {
         matches!(disk.fault, Fault::Broken | Fault::Full | Fault::Unreadable(_) | Fault::Slow(2..))
     }
 
-    /// The disk changes state, so earlier faults of this disk must have had their effect.
+    /// This step changes the state of the disk, so check that the earlier faults of this disk have had their effect.
     fn ends(disk: &DiskStep, run: &Runner<'_>, earlier: &mut InVain) {
         let of = run.who(&disk.at);
         run.settle(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));

@@ -58,7 +58,7 @@ pub struct Process {
 pub struct PartitionsOf {
     /// The names of the consumers.
     pub by: Many<String>,
-    /// The partitions. Each consumer ignores the partitions that it does not own.
+    /// The partitions to pause or resume. Each consumer ignores the partitions that it does not own.
     pub of: Many<Partition>,
 }
 

@@ -80,7 +80,7 @@ fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) ->
     Ok(())
 }
 
-/// The two sides of a link: the names that the story prints, and every pair of nodes with one node from each side.
+/// The two sides of a network link: their names for printing, and every pair of nodes with one node from each side.
 struct Sides {
     from: String,
     to: String,
@@ -98,7 +98,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     };
     let (sources, from) = side(from, at.argument.key("from"))?;
     let (targets, mut to) = side(to, at.argument.key("to"))?;
-    // A node that is on both sides is named only once.
+    // A node that is on both sides of the link is printed only once.
     if targets.len() > 1 && sources.iter().all(|node| targets.contains(node)) {
         to.retain(|name| !from.contains(name));
         if from.len() > 1 {
@@ -110,7 +110,8 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     Ok(Sides { from, to, pairs: pairs.filter(|(one, other)| one != other).collect() })
 }
 
-/// Expands a role at one end of a link. In a KRaft cluster, `zookeeper` means all controllers.
+/// Returns the nodes that a name at one end of a network link refers to. In a KRaft cluster, `zookeeper` means all
+/// controllers.
 fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {
@@ -121,7 +122,8 @@ fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     }
 }
 
-/// Returns every pair of nodes with one node from each side. Roles that no node has are skipped.
+/// Returns every pair of nodes with one node from each side of a link. A role that no node has, such as the leader of
+/// an offline partition, is skipped.
 fn pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Vec<(NodeId, NodeId)> {
     let nodes = |many: &Many<Role>| -> Vec<NodeId> {
         many.0.iter().flat_map(|role| expand_role(run, role)).filter_map(|role| run.who(&role)).collect()
@@ -181,8 +183,8 @@ impl Verb<Cut> for verb::Cut {
     }
 }
 
-/// Returns whether the two lists can have a node in common. A role can match any node, because it is only resolved
-/// during the run.
+/// Returns whether the two lists of nodes can have a node in common. A role such as `leader of orders-0` can match any
+/// node, because it is only resolved during the run.
 fn may_overlap(one: &Many<Role>, other: &Many<Role>) -> bool {
     let is_role = |role: &Role| !matches!(role, Role::Node(_));
     one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))

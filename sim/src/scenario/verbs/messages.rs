@@ -128,7 +128,7 @@ impl Messages {
         Err((path.key("api"), problem.help(ALLOW)))
     }
 
-    /// Adds a message rule that applies `fate` to the matching messages from this point on.
+    /// Adds a network filter that holds, delays or drops (as `fate` says) the matching messages from this point on.
     fn add_rule(&self, verb: &str, fate: MessageFate, run: &mut Runner<'_>, path: &Path) -> Result<(), Stop> {
         let end = |role: &Option<Role>, key: &str| match role {
             Some(role) => run.find(role, &path.key(key)).map(|(node, called)| (Some(node), called)),
@@ -154,7 +154,8 @@ impl Messages {
     }
 }
 
-/// Returns the requirement that at least one message matches the most recently added message rule.
+/// Returns what the latest `hold`, `delay` or `drop` step needs in order to have an effect: at least one message must
+/// match.
 fn needs_a_match(run: &Runner<'_>) -> Option<Needs> {
     run.message_rules.last().map(|(_, rule)| Needs::Message(*rule))
 }
@@ -229,7 +230,7 @@ impl Verb<Delay> for verb::Delay {
     }
 }
 
-/// Returns whether `release` with the name `wanted` ends a message rule with the name `own`.
+/// Returns whether a `release` step with the name `wanted` ends the `hold`, `delay` or `drop` with the name `own`.
 fn is_released_by(wanted: &str, own: Option<&str>) -> bool {
     wanted == "all" || own == Some(wanted)
 }
@@ -274,7 +275,7 @@ impl Verb<String> for verb::Release {
     }
 
     fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        // In a lenient run, the step that adds this message rule may have been skipped.
+        // In a run that skips impossible steps, the `hold`, `delay` or `drop` with this name may have been skipped.
         let is_known = run.message_rules.iter().any(|(own, _)| own.as_deref() == Some(name));
         if run.is_lenient() && name != "all" && !is_known {
             let problem = Problem::new(format!("no active `hold`, `delay` or `drop` has the name `{name}`"));

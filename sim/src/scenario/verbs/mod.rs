@@ -1,4 +1,5 @@
-//! The verbs of steps. Each verb has a row in `verbs!` and an `impl Verb` in the file for its subject.
+//! The verbs of scenario steps, such as `kill` and `produce`. Each verb has a row in the `verbs!` macro, and an `impl
+//! Verb` in the source file for its subject.
 //!
 //! To add a verb, add its row and implement [`Verb`], which validates and executes it. Define its argument type in the
 //! same file as the `impl`, or reuse the type of another verb. The schema, `trial help verbs` and the scenario
@@ -39,10 +40,10 @@ pub use {
     quorum::*, time::*, transactions::*,
 };
 
-/// The category of a verb.
+/// The kind of action that a scenario step performs.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
-    /// The step adds text to the story, or asserts a condition.
+    /// The step prints the author's text, or asserts a condition.
     Words,
     /// The step is an action of a client application.
     Application,
@@ -56,13 +57,14 @@ pub(crate) enum Kind {
     Trigger,
 }
 
-/// The validation and execution of one verb. Only [`Verb::check`] and [`Verb::act`] are required.
+/// The validation and execution of one verb of scenario steps, such as `kill`. Only [`Verb::check`] and [`Verb::act`]
+/// are required.
 ///
 /// Before a run, Trial collects the names from every step and then validates the steps. During a run, it checks whether
 /// a step would change anything, executes the step, and later checks that it had an effect.
 #[allow(unused_variables)]
 pub(in crate::scenario) trait Verb<Argument> {
-    /// Collects the names that the step defines, and records which client performs the step.
+    /// Collects the client, topic and record names that the step defines, and records which client performs the step.
     fn names(argument: &Argument, names: &mut Names, path: &Path) -> Result<(), Found> {
         Ok(())
     }
@@ -109,7 +111,7 @@ pub(in crate::scenario) trait Verb<Argument> {
         None
     }
 
-    /// Executes the step, and adds its heading to the story.
+    /// Executes the step, and adds its heading to the printed story of the run.
     fn act(argument: &Argument, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop>;
 
     /// Returns what must happen after the step for it to count as having had an effect.
@@ -118,7 +120,8 @@ pub(in crate::scenario) trait Verb<Argument> {
     }
 }
 
-/// Declares the verbs. Each row has the variant, the argument type, the name in scenario files and the [`Kind`].
+/// Declares the verbs of scenario steps. Each row has the enum variant, the argument type, the name in scenario files
+/// and the [`Kind`].
 macro_rules! verbs {
     ($($(#[$about:meta])* $verb:ident($argument:ty) = $word:literal, $kind:ident;)*) => {
         /// One step of a scenario: a verb and its argument.
@@ -146,7 +149,7 @@ macro_rules! verbs {
                 }
             }
 
-            /// Returns the category of the step's verb.
+            /// Returns the kind of action that the step performs, such as a fault or an admin command.
             pub(crate) fn kind(&self) -> Kind {
                 match self.bare() {
                     $(Step::$verb(_) => Kind::$kind,)*
@@ -247,9 +250,9 @@ macro_rules! verbs {
 }
 
 verbs! {
-    /// Prints a sentence in the story. Takes a string, or a map from release to string.
+    /// Prints a sentence in the story of the run. Takes a string, or a map from release to string.
     Say(Sentence) = "say", Words;
-    /// Prints a question to the reader, before the story shows the outcome. Takes a string, or a map from release to
+    /// Prints a question to the reader, before the run shows the outcome. Takes a string, or a map from release to
     /// string.
     Ask(Sentence) = "ask", Words;
     /// Prints the answer to the previous `ask`. Takes a string, or a map from release to string.
@@ -282,13 +285,13 @@ verbs! {
     /// Consumers leave their group without committing, and read nothing until they subscribe again. Takes one or more
     /// consumer names.
     Unsubscribe(Many<String>) = "unsubscribe", Fault;
-    /// Starts steady traffic that continues during the following steps: one send `to` partitions or topics `every`
-    /// interval, `count` times or `for` a duration.
+    /// Starts steady traffic that continues during the following steps: a producer sends records `to` partitions or
+    /// topics `every` interval, `count` times or `for` a duration.
     Workload(Workload) = "workload", Application;
     /// A producer's application resends every record that has no result yet. Takes the producer name.
     Resend(Role) = "resend", Application;
-    /// Starts an exactly-once application that reads `from` a topic and writes `to` another. Offsets and results are
-    /// committed in one transaction. `by` maps each consumer to its producer.
+    /// Starts an exactly-once application that reads `from` a topic and writes `to` another. Offsets and output records
+    /// are committed in one transaction. `by` maps each consumer to its producer.
     Transform(Transform) = "transform", Application;
     /// Transactional producers call `initTransactions`, which fences earlier producers with the same
     /// `transactional.id`. Takes one or more producer names.
@@ -399,7 +402,8 @@ verbs! {
     RunFor(Span) = "run_for", Time;
     /// Advances virtual time until a condition holds. Takes the condition, and optionally a timeout in `within`.
     RunUntil(RunUntil) = "run_until", Time;
-    /// Asserts that one or more conditions hold at this point. If one does not, the run is reported as not reached.
+    /// Asserts that one or more conditions hold at this point. If one does not, the run fails and is reported as "not
+    /// reached".
     Expect(Many<Condition>) = "expect", Words;
     /// Sets a trigger while the scenario continues. The steps in `do` run once, at the first event after which the
     /// condition holds, or a duration `after` that event.

@@ -230,7 +230,8 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         if add.refused.is_some() {
             return Ok(());
         }
-        // The topic's existing partitions are counted a second time. That overestimate only matters close to the limit.
+        // The topic's existing partitions are counted a second time in the scenario's total. That overestimate only
+        // matters close to the limit on partitions.
         let factor = add.assignment.iter().flatten().map(Vec::len).max().unwrap_or(names.brokers.len());
         size.partitions(add.partitions.max(0) as u64, factor.min(3) as u64, &path.key("partitions"))
     }

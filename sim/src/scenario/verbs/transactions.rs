@@ -178,8 +178,8 @@ fn call(
     Ok(())
 }
 
-/// Implements `Verb` for the transaction calls without arguments. Each row has the check for the call's precondition,
-/// and the singular and plural story text.
+/// Implements `Verb` for the transactional producer calls without arguments. Each row has the check for the call's
+/// precondition, and the text that is printed for one producer and for several.
 macro_rules! calls {
     ($($call:ident after $before:ident: $one:literal, $several:literal;)*) => {$(
         impl Verb<Many<String>> for verb::$call {

@@ -1,4 +1,5 @@
-//! The runs used to compare eras. Results are cached, and all runs share one event budget.
+//! The runs of a scenario that are used to compare Kafka releases. Results are cached, and all runs share one limit on
+//! the number of simulated events.
 
 use crate::scenario::file::Verdict;
 use crate::scenario::run::{Budget, RunResult, run_regardless_within};
@@ -6,17 +7,17 @@ use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 use std::cell::{Cell, RefCell};
 
-/// The event budget is exhausted.
+/// The error that the runs have used up their shared limit of simulated events.
 pub struct Spent;
 
-/// Runs of one scenario.
+/// Runs one scenario in different releases and with different seeds, and caches the results.
 pub struct Runs<'a> {
     /// The validated scenario.
     pub ready: &'a ValidScenario,
     seed: u64,
     /// The number of events in a typical run: the maximum of the known runs.
     usual: u64,
-    /// The remaining event budget, or `None` if there is no limit.
+    /// The number of events that further runs may still simulate, or `None` if there is no limit.
     left: Cell<Option<u64>>,
     known: RefCell<Vec<(Era, u64, Option<Verdict>)>>,
 }
@@ -25,7 +26,7 @@ pub struct Runs<'a> {
 const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl<'a> Runs<'a> {
-    /// Creates the cache with the `known` results, which all used `seed`. `most` is the event budget.
+    /// Creates the cache with the `known` results, which all used `seed`. `most` limits the events of all further runs.
     pub fn new(ready: &'a ValidScenario, seed: u64, most: Option<u64>, known: &[RunResult]) -> Runs<'a> {
         let usual = known.iter().map(|result| result.events).max().unwrap_or(0);
         let known = known.iter().filter(|result| result.unmet.is_none());
@@ -33,7 +34,7 @@ impl<'a> Runs<'a> {
         Runs { ready, seed, usual, left: Cell::new(most), known: RefCell::new(known.collect()) }
     }
 
-    /// Returns the verdict of an era with the base seed plus `more`.
+    /// Returns the result of the scenario in the release `era`, run with the base seed plus `more`.
     pub fn plain(&self, era: &Era, more: u64) -> Result<Option<Verdict>, Spent> {
         let seed = self.seed.wrapping_add(more);
         let is_it = |(known, from, _): &&(Era, u64, Option<Verdict>)| known == era && *from == seed;
@@ -45,12 +46,13 @@ impl<'a> Runs<'a> {
         Ok(verdict)
     }
 
-    /// Returns the verdict of `era` with some rule values of `other`. `taken` lists the indexes of those rules.
+    /// Returns the result of the scenario in the release `era` with some rule values of the release `other`. `taken`
+    /// lists the indexes of those release-dependent rules.
     pub fn with(&self, era: &Era, other: &Era, taken: &[usize], more: u64) -> Result<Option<Verdict>, Spent> {
         let (values, mut era) = (other.rules.values(), era.clone());
         for index in taken {
             let (rule, value) = values[*index];
-            era.rules.set(rule, value).expect("the value comes from another era, so it is valid");
+            era.rules.set(rule, value).expect("the rule value comes from another release, so it is valid");
         }
         self.plain(&era, more)
     }
@@ -58,7 +60,8 @@ impl<'a> Runs<'a> {
     fn run(&self, era: &Era, seed: u64) -> Result<Option<Verdict>, Spent> {
         let events = match self.left.get() {
             Some(left) if left < self.usual => return Err(Spent),
-            // Allow a quarter more, so that a run that is slightly longer with another seed can finish.
+            // Allow a quarter more events than a typical run has, so that a run that is slightly longer with another
+            // seed can finish.
             Some(left) => left.max(self.usual + self.usual / 4),
             None => self.usual * PATIENCE.0 + PATIENCE.1,
         };

@@ -1,4 +1,5 @@
-//! The columns of a sweep table: the statistic in each, and when it is shown.
+//! The columns of the table that compares runs with different settings (a sweep): the statistic in each column, and
+//! when the column is shown.
 
 use super::Measured;
 use crate::figures::kinds;
@@ -9,11 +10,11 @@ use serde_json::Value as Json;
 /// When a column is shown.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Visibility {
-    /// Shown whenever there is room. Used for the main effects on clients.
+    /// The column is shown whenever there is room. Used for the main effects on clients.
     Always,
-    /// Shown if the value differs between rows.
+    /// The column is shown if its value differs between rows.
     IfDifferent,
-    /// Shown if any row has a non-zero value.
+    /// The column is shown if any row has a non-zero value.
     IfNonZero,
 }
 
@@ -28,7 +29,7 @@ pub(super) enum Unit {
     Rate,
 }
 
-/// A column of a sweep table: one statistic of a run.
+/// A column of the table that compares runs with different settings: one statistic of a run.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Column {
     pub head: &'static str,
@@ -73,7 +74,7 @@ impl Column {
     }
 }
 
-/// The key of the column that names exceptions.
+/// The JSON key of the table column that names the exceptions which `poll` threw.
 const POLLS: &str = "polls_failed";
 
 const fn damage(head: &'static str, key: &'static str, value: fn(&Measured) -> Option<u64>) -> Column {
@@ -106,7 +107,7 @@ impl Column {
     }
 }
 
-/// All of them, in their order.
+/// All columns of the table that compares runs with different settings, in display order.
 pub(super) const COLUMNS: [Column; 23] = [
     damage("lost", "records_lost", |came| Some(came.figures.lost)),
     damage("failed", "records_failed", |came| Some(came.figures.failed())),
@@ -116,13 +117,13 @@ pub(super) const COLUMNS: [Column; 23] = [
     .means("records neither acknowledged nor failed when the run ended"),
     damage("longest wait", "longest_wait_us", |came| Some(came.figures.waited().0))
         .time()
-        .means("until a record was written or failed"),
+        .means("the time until a record was written or failed"),
     damage("longest no leader", "longest_leaderless_us", |came| Some(came.figures.leaderless().0))
         .time()
-        .means("the longest continuous time for any partition"),
+        .means("the longest continuous time that any partition had no leader"),
     damage("written", "records_that_count", |came| Some(came.figures.committed()))
         .gain()
-        .means("records, excluding those in aborted and open transactions"),
+        .means("records written, excluding those in aborted and open transactions"),
     trouble("aborted", "records_aborted", |came| Some(came.figures.aborted)),
     trouble("open", "records_in_open_transactions", |came| Some(came.figures.open))
         .means("records in transactions that are still open"),
@@ -131,7 +132,7 @@ pub(super) const COLUMNS: [Column; 23] = [
     detail("written/s", "written_per_second", |came| Some(per_second(came.figures.committed(), came.lasted)))
         .rate()
         .gain()
-        .means("averaged over the whole story, including waits"),
+        .means("averaged over all steps of the scenario, including waits"),
     detail("longest below min ISR", "longest_below_min_isr_us", |came| Some(came.figures.below_min_isr().0))
         .time()
         .means("a partition had fewer in-sync replicas than min.insync.replicas"),
@@ -144,7 +145,7 @@ pub(super) const COLUMNS: [Column; 23] = [
         let records = came.story.batches.1;
         (came.story.bytes + records / 2).checked_div(records)
     })
-    .means("sent per record, including its share of the batch header"),
+    .means("bytes sent per record, including its share of the batch header"),
     detail("read/s", "read_per_second", |came| Some(per_second(came.story.read, came.lasted))).rate().gain(),
     detail("resent", "records_sent_again", |came| Some(came.story.retried))
         .means("records that a producer sent again"),

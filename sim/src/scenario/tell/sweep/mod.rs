@@ -1,7 +1,7 @@
 //! Sweeps: runs one scenario with every value of one or more settings, and prints a row for each combination.
 //!
-//! The values override the file's settings ([`crate::scenario::given`]), so the file's verdicts do not apply. A run
-//! continues after a failed expectation, which is reported in the `as expected` column and below the table.
+//! The values override the file's settings ([`crate::scenario::given`]), so the file's expected results do not apply. A
+//! run continues after a failed expectation, which is reported in the `as expected` column and below the table.
 //!
 //! The effects on clients come first, because a setting with which nothing is written is not safe ([`crate::figures`]):
 //! lost, failed and unanswered records, the longest wait for a send to complete, and the time without a leader. Other
@@ -9,7 +9,8 @@
 //! did not read) get a column if any run has them.
 //!
 //! With many seeds, each value has three rows: the median, maximum and minimum of every statistic ([`Spread`]). Rates
-//! are averaged over the whole story, in virtual time. A record whose send has not completed counts as not written.
+//! are averaged over the whole run after cluster startup, in virtual time. A record that is neither acknowledged nor
+//! failed counts as not written.
 
 mod columns;
 mod sheet;
@@ -31,13 +32,13 @@ use serde_json::{Value as Json, json};
 use sheet::Line;
 use std::collections::BTreeSet;
 
-/// The maximum number of combinations in a sweep. More are assumed to be a mistake.
+/// The maximum number of combinations of setting values that one sweep runs. More are assumed to be a mistake.
 const MOST_RUNS: usize = 1000;
 
-/// A setting and its values, in order.
+/// The name of a setting, and the values to run the scenario with, in order.
 pub type Axis = (String, Vec<String>);
 
-/// Every combination of values; the last setting changes fastest.
+/// Returns every combination of the settings' values. The last setting changes fastest.
 ///
 /// # Errors
 /// A setting that is given twice, or too many combinations.
@@ -62,27 +63,27 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     Ok(points)
 }
 
-/// The values that a sweep chart shows for one run: the outcome of all records, and the longest waits.
+/// The values that the chart comparing settings shows for one run: what happened to the records, and the longest waits.
 pub struct Bars {
     /// The number of records that were written and not lost.
     pub kept: u64,
     /// The number of records that were written and then lost.
     pub lost: u64,
-    /// The number of records whose send failed.
+    /// The number of records that the producer reported as failed.
     pub failed: u64,
-    /// The number of records whose send never completed, or that were never sent.
+    /// The number of records that were neither acknowledged nor reported as failed, or that were never sent.
     pub unanswered: u64,
     /// The longest time that a partition had no leader.
     pub leaderless: Micros,
-    /// The longest wait for a send to complete.
+    /// The longest time that a producer waited for a record to be acknowledged or to fail.
     pub waited: Micros,
 }
 
-/// One row of a sweep: the settings and the outcome of one run.
+/// One row of the table that compares settings: the settings and the outcome of one run.
 pub struct Row {
     given: Vec<Given>,
     verdict: String,
-    /// `None` if the run was aborted.
+    /// The measurements of the run, or `None` if the run was aborted.
     came: Option<Measured>,
 }
 
@@ -149,7 +150,7 @@ impl Row {
             "missed": missed.iter().map(Unmet::to_string).collect::<Vec<_>>(),
         });
         if let (Json::Object(object), Json::Object(run)) = (&mut object, json) {
-            // There is no verdict to compare with.
+            // A run with overridden settings has no expected result to compare with.
             let left_out = ["expected", "as_expected", "differences", "unmet"];
             let told = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
             object.extend(told.map(|(key, value)| (key.clone(), value.clone())));
@@ -169,13 +170,13 @@ impl Row {
         })
     }
 
-    /// The settings, as given.
+    /// Returns the overridden settings of this row as text, as the user gave them.
     pub fn name(&self) -> String {
         let given: Vec<String> = self.given.iter().map(|(name, value)| format!("{name}={value}")).collect();
         given.join(" ")
     }
 
-    /// Returns the verdict of the run as text.
+    /// Returns the result of the run (its violations and losses) as text.
     pub fn verdict(&self) -> &str {
         &self.verdict
     }
@@ -232,7 +233,7 @@ fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> S
     text
 }
 
-/// The names of the settings.
+/// Returns the names of the overridden settings.
 fn names(given: &[Given]) -> Vec<String> {
     given.iter().map(|(name, _)| name.clone()).collect()
 }

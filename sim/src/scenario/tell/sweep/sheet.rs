@@ -1,4 +1,5 @@
-//! Lays out a sweep table: chooses the columns that fit the page, and writes the notes below the table.
+//! Lays out the table that compares runs with different settings: chooses the columns that fit the page, and writes the
+//! notes below the table.
 
 use super::columns::{COLUMNS, Column, Visibility};
 use crate::trace::layout::{PAGE, page, table, wrapped};
@@ -13,11 +14,11 @@ pub(super) struct Line {
     pub cells: Option<Vec<String>>,
     /// Whether every `expect` of the file was true.
     pub expected: String,
-    /// The verdict, as text.
+    /// The result of the run (its violations and losses), as text.
     pub verdict: String,
 }
 
-/// The minimum width reserved for the verdict column.
+/// The minimum width reserved for the table column that shows the result of each run.
 const VERDICT: usize = 24;
 const EXPECTED: &str = "as expected";
 const NO_TROUBLE: &str = "0";

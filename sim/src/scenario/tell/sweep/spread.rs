@@ -1,5 +1,5 @@
-//! A sweep over many seeds: for each value, the median, maximum and minimum of every statistic, and the seed of the
-//! worst value.
+//! Compares settings over many seeds: for each setting value, reports the median, maximum and minimum of every
+//! statistic, and the seed of the worst run.
 
 use super::columns::{COLUMNS, Column};
 use super::sheet::{self, Line};
@@ -20,7 +20,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Builds the sample for a run with metrics enabled.
+    /// Collects the statistics of one seed's run, which must have had metrics enabled.
     pub fn new(seed: u64, run: Result<RunResult, Box<Aborted>>) -> Sample {
         match run {
             Ok(result) => {
@@ -36,7 +36,7 @@ impl Sample {
     }
 }
 
-/// A group of runs with the same verdict.
+/// A group of runs with the same result.
 struct Kind<'a> {
     verdict: &'a str,
     runs: usize,
@@ -53,9 +53,9 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Collects the samples of one combination of settings. There must be at least one.
+    /// Collects the outcomes of all seeds for one combination of settings. There must be at least one outcome.
     pub fn new(given: Vec<Given>, samples: Vec<Sample>) -> Spread {
-        assert!(!samples.is_empty(), "a value has at least one run");
+        assert!(!samples.is_empty(), "every combination of settings has at least one run");
         Spread { given, samples }
     }
 
@@ -68,7 +68,7 @@ impl Spread {
         Range::of(figures)
     }
 
-    /// Groups the runs by verdict. Verdicts with a violation or a loss come first, then the most frequent.
+    /// Groups the runs by result. Results with a violation or a loss come first, then the most frequent.
     fn kinds(&self) -> Vec<Kind<'_>> {
         let mut kinds: Vec<Kind<'_>> = Vec::new();
         for Sample { seed, verdict, .. } in &self.samples {
