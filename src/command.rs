@@ -22,18 +22,18 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The application's identifier for one send. Unique within a trial.
+/// The application's identifier for one `send()` of records to a producer. Unique within a simulated run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SendId(pub u64);
 
 /// A record that an application passes to a producer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProducerRecord {
-    /// Key, if any.
+    /// The record's key, if it has one.
     pub key: Option<Bytes>,
-    /// Value; `None` is a tombstone.
+    /// The record's value. `None` is a tombstone.
     pub value: Option<Bytes>,
-    /// Headers: name and value.
+    /// The record's headers, each with its name and value.
     pub headers: Vec<(String, Option<Bytes>)>,
 }
 
@@ -76,28 +76,28 @@ pub enum MemberCommand {
 pub enum TransactionCommand {
     /// `initTransactions()`: fence any previous producer with the same transactional id.
     Init,
-    /// `beginTransaction()`.
+    /// `beginTransaction()`: start a transaction.
     Begin,
     /// `sendOffsetsToTransaction()`: commit these positions of a group with the transaction.
     SendOffsets(ConsumerGroupMetadata, Vec<OffsetCommitPartition>),
-    /// `commitTransaction()`.
+    /// `commitTransaction()`: commit the open transaction.
     Commit,
-    /// `abortTransaction()`.
+    /// `abortTransaction()`: abort the open transaction.
     Abort,
 }
 
 /// The kind of a [`TransactionCommand`], without its arguments.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TransactionCall {
-    /// `initTransactions()`.
+    /// A call to the producer's `initTransactions()`.
     Init,
-    /// `beginTransaction()`.
+    /// A call to the producer's `beginTransaction()`.
     Begin,
-    /// `sendOffsetsToTransaction()`.
+    /// A call to the producer's `sendOffsetsToTransaction()`.
     SendOffsets,
-    /// `commitTransaction()`.
+    /// A call to the producer's `commitTransaction()`.
     Commit,
-    /// `abortTransaction()`.
+    /// A call to the producer's `abortTransaction()`.
     Abort,
 }
 
@@ -130,14 +130,14 @@ impl TransactionCall {
 /// A command from an application or an operator to a node.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Command {
-    /// Broker: shut down cleanly (SIGTERM): controlled shutdown, flush, clean-shutdown marker, exit. Producer:
-    /// `close()`.
+    /// Shut down cleanly. A broker handles this like SIGTERM: it runs a controlled shutdown, flushes its logs, writes
+    /// the clean shutdown file and exits. A producer calls `close()`.
     ShutDown,
     /// ZooKeeper: expire every session of this node, as if the sessions had timed out.
     ExpireSession(NodeId),
     /// Producer: send these records, in one batch if they fit, to this partition.
     Produce {
-        /// The application's identifier for this send.
+        /// The application's identifier for this `send()` call.
         send: SendId,
         /// The target partition. If its number is unknown, the producer chooses one based on the first record.
         partition: TopicPartition,
@@ -284,7 +284,7 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// Returns Kafka's name for the error in `era`: a protocol error code or a client exception.
+    /// Returns Kafka's name for the error in a release: a protocol error code or a client exception.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
             ClientError::Kafka(error) => error.name(era),
@@ -313,7 +313,7 @@ pub enum CommitError {
 }
 
 impl CommitError {
-    /// Returns Kafka's name for the error in `era`.
+    /// Returns Kafka's name for the error in a release.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
             CommitError::Kafka(error) => error.name(era),
@@ -328,9 +328,9 @@ impl CommitError {
 /// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together, and are reported as one send.
+    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together, and get one result for all.
     Taken {
-        /// The identifier of the first record, which also identifies the send.
+        /// The identifier of the first record, under which the result for the whole group of records is reported.
         send: SendId,
         /// The target topic.
         topic: Topic,
@@ -339,27 +339,27 @@ pub enum Delivery {
         /// The number of records.
         count: usize,
     },
-    /// Producer: a send has completed successfully.
+    /// Producer: a `send()` call has completed successfully.
     Acked {
-        /// The send that completed.
+        /// The id of the `send()` call that completed.
         send: SendId,
         /// The partition that the records were sent to.
         partition: TopicPartition,
-        /// The offset of the first record of the send. `None` with `acks=0`.
+        /// The offset of the first record that was sent. `None` with `acks=0`.
         base_offset: Option<Offset>,
         /// The broker that responded.
         broker: BrokerId,
     },
-    /// Producer: this send failed.
+    /// Producer: a `send()` call has failed.
     Failed {
-        /// The send that failed.
+        /// The id of the `send()` call that failed.
         send: SendId,
-        /// The target partition. Its number is unknown if the send failed before the producer chose one.
+        /// The target partition. Its number is unknown if sending failed before the producer chose one.
         partition: TopicPartition,
         /// The exception that the application receives.
         error: ClientError,
-        /// Whether any attempt may have been appended. If so, the outcome of the send is unknown, not a definite
-        /// failure.
+        /// Whether any attempt may have appended the records to the log. If so, their outcome is unknown, not a
+        /// definite failure.
         may_have_been_appended: bool,
     },
     /// Producer: a method of the transaction API has returned or thrown an exception.
@@ -494,7 +494,7 @@ impl OperatorError {
         OperatorError::new(KafkaError::InvalidRequest, "Topic deletion is disabled.")
     }
 
-    /// The name of the error in `era`.
+    /// Returns Kafka's name for the error in a release.
     pub fn name(&self, era: &Era) -> &'static str {
         self.own_name().unwrap_or_else(|| self.error.name(era))
     }
@@ -521,8 +521,8 @@ pub struct ConsumerRecord {
     pub offset: Offset,
     /// The timestamp of the record.
     pub timestamp: Timestamp,
-    /// Key, if any.
+    /// The record's key, if it has one.
     pub key: Option<Bytes>,
-    /// Value; `None` is a tombstone.
+    /// The record's value. `None` is a tombstone.
     pub value: Option<Bytes>,
 }

@@ -1,5 +1,5 @@
-//! The disk interface that a node uses during a step: files of real bytes, with a page cache that a power failure
-//! loses.
+//! The disk interface that a node uses while it handles an input: files of real bytes, with a page cache that a power
+//! failure loses.
 //!
 //! Durability of each operation:
 //!
@@ -50,12 +50,12 @@ pub struct Extent {
 }
 
 impl Extent {
-    /// Creates an extent without a header.
+    /// Creates a range of file contents ([`Extent`]) that has no batch header.
     pub fn plain(body: Bytes) -> Extent {
         Extent { header: [0; HEADER_LENGTH], header_length: 0, body, fits: KnownCrc::default() }
     }
 
-    /// Creates an extent for a record batch from its header and its records.
+    /// Creates a range of file contents ([`Extent`]) for a record batch from its header and its records.
     pub fn batch(header: [u8; HEADER_LENGTH], body: Bytes) -> Extent {
         Extent { header, header_length: HEADER_LENGTH as u8, body, fits: KnownCrc::default() }
     }
@@ -86,7 +86,7 @@ pub trait Disk {
     }
     /// The length of an open file, in bytes.
     fn length(&self, file: FileId) -> u64;
-    /// Appends one extent to the file. If the result is `Full` or `Io`, nothing was written.
+    /// Appends an [`Extent`] (a header and a body) to the file. If the result is `Full` or `Io`, nothing was written.
     fn append(&mut self, file: FileId, extent: Extent) -> Result<(), DiskError>;
     /// Overwrites bytes in place; may also extend the file at its end.
     fn write_at(&mut self, file: FileId, position: u64, bytes: &[u8]) -> Result<(), DiskError>;

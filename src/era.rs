@@ -68,7 +68,7 @@ impl Release {
         table.iter().rev().find(|(since, _)| *since <= self).map(|(_, value)| value)
     }
 
-    /// Returns the release line that this release belongs to, such as `0.10.2` or `2.8`.
+    /// Returns the minor version that this release belongs to, such as `0.10.2` or `2.8`.
     pub fn line(self) -> String {
         if self.major == 0 {
             format!("0.{}.{}", self.minor, self.patch)
@@ -77,8 +77,8 @@ impl Release {
         }
     }
 
-    /// Returns the range of a release line: `2.8` is 2.8.0 up to but not including 2.9.0. The line need not exist in
-    /// Kafka. Returns `None` only if the text does not have the form of a release line.
+    /// Returns the range of releases in a minor version: `2.8` is 2.8.0 up to but not including 2.9.0. The version need
+    /// not exist in Kafka. Returns `None` only if the text does not have the form of a minor version.
     pub fn line_range(line: &str) -> Option<ReleaseRange> {
         let numbers: Vec<u8> = line.split('.').map(str::parse).collect::<Result<_, _>>().ok()?;
         match numbers[..] {
@@ -92,7 +92,8 @@ impl Release {
         }
     }
 
-    /// Returns the range of a release line (see [`Release::line_range`]), or of a single release such as `4.2.2`.
+    /// Returns the range of releases in a minor version (see [`Release::line_range`]), or the range that contains only
+    /// one release, such as `4.2.2`.
     pub fn range(text: &str) -> Option<ReleaseRange> {
         let one = || {
             let release = *RELEASES.iter().find(|release| release.to_string() == text)?;
@@ -101,7 +102,7 @@ impl Release {
         Release::line_range(text).or_else(one)
     }
 
-    /// Parses a release such as `2.8.1`. A release line such as `2.8` means its last patch release.
+    /// Parses a release such as `2.8.1`. A minor version such as `2.8` means its last patch release.
     pub fn parse(text: &str) -> Option<Release> {
         let minor = text.split('.').nth(1).and_then(|minor| minor.parse().ok());
         RELEASES.iter().copied().filter(|release| Some(release.minor) == minor).find(|release| {
@@ -253,7 +254,8 @@ pub const RELEASES: &[Release] = &[
 /// Releases that still have a ZooKeeper mode.
 const ZOOKEEPER: &[ReleaseRange] = &[(Release::FIRST, Release::new(4, 0, 0))];
 
-/// The Kafka software that a node runs: a release and its rules. Individual rules may be overridden.
+/// The Kafka software that a node runs: a release and its release-dependent behaviours (rules). Individual rules may be
+/// overridden.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Era {
     /// The Kafka release.
@@ -276,7 +278,7 @@ pub struct UnknownRelease {
 pub enum WhyUnknown {
     /// The version is older than the oldest supported release.
     BeforeTheFirst,
-    /// The release line exists, but has no such patch release. Holds the name of the line and its releases.
+    /// The minor version exists, but has no such patch release. Holds the minor version and its releases.
     NotOfItsLine(String, Vec<Release>),
     /// The string is not a Kafka version.
     NoVersion,
@@ -302,12 +304,12 @@ impl WhyUnknown {
 }
 
 impl Era {
-    /// Returns the era of a release, with that release's rules.
+    /// Returns a release together with its own release-dependent behaviours, none of them overridden.
     pub fn of(release: Release) -> Era {
         Era { release, rules: Rules::of(release) }
     }
 
-    /// Parses a release such as `2.8.1`. A release line such as `2.8` or `0.10.2` means its last patch release.
+    /// Parses a release such as `2.8.1`. A minor version such as `2.8` or `0.10.2` means its last patch release.
     ///
     /// # Errors
     /// Returns an error if the text is not the name of a supported Kafka release.

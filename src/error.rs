@@ -14,15 +14,15 @@ macro_rules! errors {
         pub enum KafkaError { $($(#[$doc])* $variant,)* }
 
         impl KafkaError {
-            /// Every error, by code.
+            /// All Kafka errors that the simulation uses, sorted by error code.
             pub const ALL: &'static [KafkaError] = &[$(KafkaError::$variant,)*];
 
-            /// The code on the wire.
+            /// Returns the numeric error code that is sent on the wire.
             pub fn code(self) -> i16 {
                 match self { $(KafkaError::$variant => $code,)* }
             }
 
-            /// The newest name.
+            /// Returns the name of the error in the newest Kafka release.
             pub fn newest_name(self) -> &'static str {
                 match self { $(KafkaError::$variant => $name,)* }
             }
@@ -159,7 +159,7 @@ errors! {
     OffsetNotAvailable = 78, "OFFSET_NOT_AVAILABLE", retriable: true, metadata: false;
     /// The member must rejoin the group with the member id in this response (KIP-394).
     MemberIdRequired = 79, "MEMBER_ID_REQUIRED", retriable: false, metadata: false;
-    /// Preferred leader not available.
+    /// The preferred replica is not available, so it cannot become the leader.
     PreferredLeaderNotAvailable = 80, "PREFERRED_LEADER_NOT_AVAILABLE", retriable: true, metadata: true;
     /// The group is full (KIP-389).
     GroupMaxSizeReached = 81, "GROUP_MAX_SIZE_REACHED", retriable: false, metadata: false;
@@ -204,8 +204,8 @@ errors! {
 }
 
 impl KafkaError {
-    /// Returns the name of the error in `era`. Code 6 is NOT_LEADER_FOR_PARTITION up to 2.5, and code -1 is UNKNOWN up
-    /// to 0.11. Up to 0.10.2, the names of the coordinator errors contain GROUP.
+    /// Returns the name of the error in a release. Code 6 is NOT_LEADER_FOR_PARTITION up to 2.5, and code -1 is UNKNOWN
+    /// up to 0.11. Up to 0.10.2, the names of the coordinator errors contain GROUP.
     pub fn name(self, era: &Era) -> &'static str {
         let names: &[(Release, &'static str)] = match self {
             KafkaError::NotLeaderOrFollower => &[

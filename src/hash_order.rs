@@ -21,17 +21,17 @@ pub enum HashOrder {
     Scala212,
     /// The hash maps of Scala 2.13.
     Scala213,
-    /// `java.util.HashMap`.
+    /// The iteration order of `java.util.HashMap`.
     Java,
 }
 
 impl HashOrder {
-    /// Returns the hash map implementation of `ProducerStateManager` in `era`.
+    /// Returns the hash map implementation of `ProducerStateManager` in a release.
     pub fn of_snapshots(era: &Era) -> HashOrder {
         HashOrder::of(era, Release::new(3, 5, 0))
     }
 
-    /// Returns the hash map implementation of `TransactionLog` in `era`.
+    /// Returns the hash map implementation of `TransactionLog` in a release.
     pub fn of_transactions(era: &Era) -> HashOrder {
         HashOrder::of(era, Release::new(4, 3, 0))
     }
@@ -108,7 +108,7 @@ fn place_in_chains(hash: i32, chains: u32) -> (u32, i32) {
     (spread & (chains - 1), spread as i32)
 }
 
-/// `scala.util.hashing.byteswap32`.
+/// Scrambles a hash code as `scala.util.hashing.byteswap32` does.
 fn swapped(hash: i32) -> u32 {
     const GOLDEN: u32 = 0x9e37_75cd;
     (hash as u32).wrapping_mul(GOLDEN).swap_bytes().wrapping_mul(GOLDEN)

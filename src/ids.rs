@@ -28,7 +28,7 @@ macro_rules! number {
 }
 
 number!(
-    /// `broker.id`.
+    /// The id of a broker (`broker.id`).
     BrokerId(i32)
 );
 number!(
@@ -62,7 +62,7 @@ number!(
     Offset(i64)
 );
 number!(
-    /// Identifies a TCP connection on the side that accepted it. Never reused within a trial.
+    /// Identifies a TCP connection on the side that accepted it. Never reused within a simulated run.
     ConnectionId(u32)
 );
 number!(
@@ -233,7 +233,7 @@ impl Topic {
         topic
     }
 
-    /// The name as text.
+    /// Returns the topic's name as text.
     pub fn name(self) -> &'static str {
         self.0
     }
@@ -276,7 +276,7 @@ impl fmt::Debug for Topic {
 /// number is unknown.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
-    /// The topic.
+    /// The topic that the partition belongs to.
     pub topic: Topic,
     /// The partition's number, from 0.
     pub partition: i32,

@@ -43,7 +43,8 @@ impl JavaHash for TopicPartition {
 
 /// The initial number of buckets.
 const INITIAL: usize = 16;
-/// If a chain grows longer than this while the table has fewer than [`TREES_FROM`] buckets, the table doubles.
+/// If a bucket's chain of entries grows longer than this while the hash table has fewer than [`TREES_FROM`] buckets,
+/// the table doubles.
 const LONG_CHAIN: usize = 8;
 const TREES_FROM: usize = 64;
 
@@ -219,11 +220,12 @@ pub enum Grouping {
 }
 
 impl Grouping {
-    /// The first release that uses each method. A MINOR clean-up commit without a JIRA number changed the order.
+    /// The first release that inserts keys with each Java method (`put` or `computeIfAbsent`). A Kafka clean-up commit
+    /// without a JIRA number changed the method, and with it the iteration order.
     const SINCE: &'static [(Release, Grouping)] =
         &[(Release::FIRST, Grouping::Behind), (Release::new(2, 1, 0), Grouping::InFront)];
 
-    /// Returns the method that the release of `era` uses.
+    /// Returns the Java method with which this release inserts new keys.
     pub fn of(era: &Era) -> Grouping {
         *era.release.look_up(Grouping::SINCE).expect("the table of groupings starts before every release")
     }

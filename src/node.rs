@@ -81,7 +81,7 @@ pub enum Channel {
 pub enum ChannelEvent {
     /// The connection is established. The ApiVersions of the `peer` release limit the request versions to use.
     Connected {
-        /// The receiver's era.
+        /// The Kafka release of the node that accepted the connection.
         peer: Era,
         /// The cluster's `transaction.version` level, as the peer broker reports it in its ApiVersions response
         /// (KIP-890).
@@ -109,7 +109,7 @@ pub struct ReplyTo {
     pub ordinal: u32,
 }
 
-/// An event that a node processes in one step.
+/// An event that a node handles, completely and without interruption.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// The process has started, with empty memory and with the disk that its previous incarnation left.
@@ -123,7 +123,7 @@ pub enum Input {
         /// The change in the channel's state.
         event: ChannelEvent,
     },
-    /// A request arrived. Respond with [`Effect::Reply`] to the same `reply_to`, in this step or a later one.
+    /// A request arrived. The node responds with [`Effect::Reply`] to the same `reply_to`, now or later.
     Request {
         /// The handle for sending the response.
         reply_to: ReplyTo,
@@ -215,7 +215,8 @@ pub enum Effect {
     },
     /// Report a result or event to the application or the operator.
     Deliver(Delivery),
-    /// Report a protocol event, for stories and marks. Property checkers never read notes.
+    /// Report a protocol event to the simulator, which can print it or wait for it. Property checkers never read these
+    /// events.
     Note(Box<Note>),
     /// Exit the process. Its memory is lost and its connections close, but the page cache is kept.
     Exit(ExitReason),
@@ -264,13 +265,13 @@ pub enum Purpose {
     Election,
 }
 
-/// The source of random numbers that a node may use during a step.
+/// The source of random numbers that a node may use while it handles an input.
 pub trait Entropy {
     /// Returns the next random number for `purpose`, uniformly distributed over `u64`.
     fn draw(&mut self, purpose: Purpose) -> u64;
 }
 
-/// The clocks, disk, randomness and output lists that the driver provides to a node for one step.
+/// The clocks, disk, randomness and output lists that the simulator provides to a node while it handles one input.
 pub struct Env<'a> {
     /// The node's monotonic clock.
     pub now: Time,
@@ -280,17 +281,18 @@ pub struct Env<'a> {
     pub disk: &'a mut dyn Disk,
     /// The node's randomness.
     pub entropy: &'a mut dyn Entropy,
-    /// The effects that the node has requested. The driver drains this list.
+    /// The actions that the node has requested, such as sending a request. The simulator removes and performs them.
     pub effects: &'a mut Vec<Effect>,
-    /// The partitions whose local replica changed in this step (log, role, high watermark or ISR). The property
-    /// checkers examine these. A partition may appear more than once.
+    /// The partitions whose local replica (log, role, high watermark or ISR) changed while the node handled this input.
+    /// The property checkers examine these. A partition may appear more than once.
     pub marks: &'a mut Vec<TopicPartition>,
-    /// Whether the driver collects notes. A node must behave the same either way.
+    /// Whether the simulator collects the protocol events that nodes report. A node must behave the same either way.
     pub notes_wanted: bool,
 }
 
 impl Env<'_> {
-    /// Pushes an effect. For a request, clears the fields that its API version does not have.
+    /// Requests an action ([`Effect`]) from the simulator. For a request, clears the fields that its API version does
+    /// not have.
     #[inline]
     pub fn push(&mut self, effect: Effect) {
         self.effects.push(effect);
@@ -305,7 +307,7 @@ impl Env<'_> {
         self.effects.push(Effect::Reply { to, response });
     }
 
-    /// Reports a protocol event as a note. The closure runs only if the driver collects notes.
+    /// Reports a protocol event to the simulator. The closure runs only if the simulator collects such events.
     #[inline]
     pub fn note(&mut self, note: impl FnOnce() -> Note) {
         if self.notes_wanted {
@@ -313,9 +315,9 @@ impl Env<'_> {
         }
     }
 
-    /// Evaluates `decision` with this node's value of a rule. Reports a note if another released value of the rule
-    /// would have given a different result. Code that evaluates a rule directly and reports its own note puts a
-    /// [`Decided`] into that note instead.
+    /// Evaluates `decision` with this node's variant of a release-dependent rule. Reports an event if the variant of
+    /// another release would have given a different result. Code that evaluates a rule directly and reports its own
+    /// event puts a [`Decided`] into that event instead.
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {
@@ -328,14 +330,14 @@ impl Env<'_> {
         own
     }
 
-    /// Builds and pushes a note. Never inlined, to keep the code that builds notes out of the hot path of a step.
+    /// Builds and reports a protocol event. Never inlined, to keep the code that builds events out of the hot path.
     #[cold]
     #[inline(never)]
     fn take_note(&mut self, note: impl FnOnce() -> Note) {
         self.effects.push(Effect::Note(Box::new(note())));
     }
 
-    /// Marks a replica of this node as changed.
+    /// Records that a replica of this node has changed, so that the simulator checks it.
     #[inline]
     pub fn mark(&mut self, partition: TopicPartition) {
         if self.marks.last() != Some(&partition) {

@@ -1,11 +1,11 @@
-//! A fast map from partition to value, for lookups that happen in every step.
+//! A fast map from partition to value, for lookups that happen for nearly every request.
 //!
 //! There are few topics, and partition numbers are small and dense, so the partition number is used as an array index.
 //! The iteration order is that of [`TopicPartition`]: by topic name, then by partition number.
 
 use crate::ids::{Topic, TopicPartition};
 
-/// One value per partition.
+/// A map that holds one value per partition.
 #[derive(Clone, Debug)]
 pub struct PartitionMap<V> {
     /// The topics, sorted by name, each with its values indexed by partition number. Every topic has at least one
@@ -100,7 +100,7 @@ impl<V> PartitionMap<V> {
         self.topics.is_empty()
     }
 
-    /// Partitions and values, in order.
+    /// Returns the partitions and their values, in partition order.
     pub fn iter(&self) -> impl Iterator<Item = (TopicPartition, &V)> {
         self.topics.iter().flat_map(|(topic, values)| {
             values
@@ -174,7 +174,7 @@ mod tests {
         let (mut map, mut model) = (PartitionMap::default(), BTreeMap::new());
         for step in 0..2000_u32 {
             let draw = step.wrapping_mul(2_654_435_761) >> 7;
-            // The first 1000 steps use few topics (linear search), and the rest use many (binary search).
+            // The first 1000 iterations use few topics (linear search), and the rest use many (binary search).
             let topic = match step {
                 0..1000 => ["orders", "b", "a-long-name"][draw as usize % 3].to_owned(),
                 _ => format!("t{}", draw % 40),

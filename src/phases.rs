@@ -1,18 +1,18 @@
-//! Phases of periodic tasks: how far each task is into its period when a story starts.
+//! The phases of periodic tasks: how far each task is into its period when a scenario starts.
 //!
 //! In a cluster that has just started, all periodic tasks are aligned: in every run, each broker pings ZooKeeper,
-//! checks for lagging followers and writes its checkpoints at fixed times after the start of the story. In a cluster
+//! checks for lagging followers and writes its checkpoints at fixed times after the start of the scenario. In a cluster
 //! that has run for days, each task has its own phase. To simulate that, the driver calls `shift_phases` on each
 //! process, which moves its periodic tasks to other points in their periods. The call runs no task, and every task is
 //! next due within one period.
 //!
-//! Activities that start during the story, such as joining a group, requests and backoffs, take their phase from that
-//! moment. The first heartbeat and the first automatic commit of a group member come early, as if it had been a member
+//! Activities that start during the scenario, such as joining a group, requests and backoffs, are timed from their own
+//! start. The first heartbeat and the first automatic commit of a group member come early, as if it had been a member
 //! for a long time. A restarted process starts its periods again.
 
 use crate::time::Micros;
 
-/// A periodic task whose phase can be shifted.
+/// A periodic task that the simulator can move to a different point in its period.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Periodic {

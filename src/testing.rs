@@ -1,4 +1,4 @@
-//! Helpers for unit tests of nodes: an environment for running steps without the simulator.
+//! Helpers for unit tests of nodes: an environment in which a node handles inputs without the simulator.
 
 pub(crate) mod network;
 
@@ -190,7 +190,7 @@ impl TestEnv {
         }
     }
 
-    /// Runs one step of a node and returns its effects.
+    /// Makes a node handle one input, and returns the actions that the node requested.
     pub fn step(&mut self, node: &mut impl Node, input: Input) -> Vec<Effect> {
         node.step(input, &mut self.env());
         std::mem::take(&mut self.effects)

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 
-/// A point in time on a node's monotonic clock, in microseconds since the start of the trial.
+/// A point in time on a node's monotonic clock, in microseconds since the start of the simulated run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Time(pub u64);
 
@@ -20,9 +20,9 @@ pub struct Micros(pub u64);
 pub struct Timestamp(pub i64);
 
 impl Time {
-    /// The start of a trial.
+    /// The time at which a simulated run starts.
     pub const ZERO: Time = Time(0);
-    /// Later than every other moment: a timer that never fires.
+    /// A time later than every other: the deadline of a timer that never fires.
     pub const NEVER: Time = Time(u64::MAX);
 
     /// Returns the time elapsed since `earlier`, or zero if `earlier` is in fact later.
@@ -39,7 +39,7 @@ impl Time {
         }
     }
 
-    /// Whole milliseconds, rounded down, as stories print them.
+    /// Returns the time in whole milliseconds, rounded down, as it is printed in the output of a run.
     pub fn millis(self) -> u64 {
         self.0 / 1000
     }
@@ -54,7 +54,7 @@ impl Micros {
         Micros(if millis < 0 { 0 } else { (millis as u64).saturating_mul(1000) })
     }
 
-    /// Whole milliseconds, rounded down.
+    /// Returns the duration in whole milliseconds, rounded down.
     pub const fn millis(self) -> u64 {
         self.0 / 1000
     }
@@ -112,8 +112,8 @@ pub fn earliest(deadlines: impl IntoIterator<Item = Option<Time>>) -> Option<Tim
     (earliest != Time::NEVER).then_some(earliest)
 }
 
-/// A node's timers, with at most one deadline per key. The earliest deadline is cached, because the driver reads it
-/// after every step.
+/// A node's timers, with at most one deadline per key. The earliest deadline is cached, because the simulator reads it
+/// after every input.
 ///
 /// Few timers are set at once (a broker has about ten, plus one per delayed request), so a flat list is both the
 /// smallest and the fastest structure.
@@ -158,7 +158,7 @@ impl<K: Copy + Ord> Timers<K> {
         }
     }
 
-    /// When `key` fires, if it is armed.
+    /// Returns the time at which the timer `key` fires, if it is set.
     pub fn get(&self, key: K) -> Option<Time> {
         self.armed.iter().find(|(armed, _)| *armed == key).map(|(_, at)| *at)
     }

@@ -26,12 +26,14 @@ pub enum Commits {
     /// The application never commits; it relies on `enable.auto.commit`.
     #[default]
     Never,
-    /// `commitSync` before processing the records. Records that are unprocessed at a crash are never processed.
+    /// The application calls `commitSync` before it processes the records. Records that are unprocessed at a crash are
+    /// never processed.
     BeforeWork,
-    /// `commitSync` after processing the records. Records that are uncommitted at a crash are processed again. With
-    /// worker threads, the application commits after each `poll` if more records have been processed.
+    /// The application calls `commitSync` after it has processed the records. Records that are uncommitted at a crash
+    /// are processed again. With worker threads, the application commits after each `poll` if more records have been
+    /// processed.
     AfterWork,
-    /// `commitAsync` after processing the records.
+    /// The application calls `commitAsync` after it has processed the records.
     AfterWorkAsync,
 }
 

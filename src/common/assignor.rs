@@ -8,13 +8,13 @@ use std::sync::Arc;
 /// A partition assignor (`partition.assignment.strategy`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Assignor {
-    /// `RangeAssignor`.
+    /// Kafka's `RangeAssignor`, which assigns each member a contiguous range of each topic's partitions.
     Range,
-    /// `RoundRobinAssignor`.
+    /// Kafka's `RoundRobinAssignor`, which assigns the partitions to the members in turn.
     RoundRobin,
-    /// `StickyAssignor` (from 0.11 on, KIP-54).
+    /// Kafka's `StickyAssignor` (from 0.11 on, KIP-54).
     Sticky,
-    /// `CooperativeStickyAssignor` (from 2.4 on, KIP-429).
+    /// Kafka's `CooperativeStickyAssignor` (from 2.4 on, KIP-429).
     CooperativeSticky,
     /// An assignor that the application supplies.
     Custom(CustomAssignor),

@@ -3,7 +3,7 @@
 /// The state of a transactional id's transaction (`TransactionState`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TransactionState {
-    /// The id has a producer, but no transaction yet.
+    /// The transactional id has a producer, but no transaction yet.
     Empty = 0,
     /// A transaction is open and has partitions.
     Ongoing = 1,

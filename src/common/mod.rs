@@ -1,4 +1,5 @@
-//! Types that the base layer (messages, notes, commands, settings, rules) shares with the processes above it.
+//! Types that the base modules (messages, reported events, commands, settings, release rules) share with the modules
+//! that implement brokers, controllers and clients.
 //!
 //! These types are defined here so that the base layer imports nothing from a process. Each public type is re-exported
 //! by the module of the process that it belongs to, and that is its public path.

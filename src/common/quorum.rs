@@ -42,20 +42,21 @@ impl Voter {
 /// override them ([`crate::config::QuorumTimeouts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumConfig {
-    /// `controller.quorum.voters`. With `kraft.version` 1, `controller.quorum.bootstrap.servers`: the nodes that are
-    /// used to discover the leader, while the metadata log defines the voters.
+    /// The quorum setting `controller.quorum.voters`. With `kraft.version` 1, `controller.quorum.bootstrap.servers`:
+    /// the nodes that are used to discover the leader, while the metadata log defines the voters.
     pub voters: Vec<Voter>,
-    /// `controller.quorum.election.timeout.ms`. Each timeout is chosen at random between one and two times this value.
+    /// The quorum setting `controller.quorum.election.timeout.ms`. Each timeout is chosen at random between one and two
+    /// times this value.
     pub election_timeout: Micros,
-    /// `controller.quorum.fetch.timeout.ms`.
+    /// The quorum setting `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Micros,
-    /// `controller.quorum.election.backoff.max.ms`.
+    /// The quorum setting `controller.quorum.election.backoff.max.ms`.
     pub election_backoff_max: Micros,
-    /// `controller.quorum.append.linger.ms`.
+    /// The quorum setting `controller.quorum.append.linger.ms`.
     pub append_linger: Micros,
-    /// `controller.quorum.request.timeout.ms`.
+    /// The quorum setting `controller.quorum.request.timeout.ms`.
     pub request_timeout: Micros,
-    /// `controller.quorum.retry.backoff.ms`.
+    /// The quorum setting `controller.quorum.retry.backoff.ms`.
     pub retry_backoff: Micros,
     /// The feature levels that were explicitly set when the cluster was formatted.
     pub features: Levels,

@@ -1,7 +1,7 @@
 //! The paths and contents of Kafka's znodes.
 //!
 //! The contents are typed values. The `Display` of [`ZnodeData`] is the JSON that Kafka writes (`kafka.zk.ZkData`), for
-//! stories and for comparisons with real clusters. It abbreviates the broker and topic znodes, whose fields differ
+//! printed runs and for comparisons with real clusters. It abbreviates the broker and topic znodes, whose fields differ
 //! between releases; [`ZnodeData::text_in`] gives those in full. Kafka orders the keys by a hash map, which differs
 //! between builds of one release. Here they follow the schemas in Kafka's source.
 //!
@@ -21,40 +21,40 @@ pub enum ZnodeData {
     /// No data: a parent znode, or `/admin/delete_topics/<topic>`.
     #[default]
     Empty,
-    /// `/brokers/ids/<id>`, ephemeral.
+    /// The ephemeral znode `/brokers/ids/<id>`, which registers a live broker.
     Broker {
         /// The broker's address.
         node: NodeId,
-        /// `broker.rack`.
+        /// The broker's rack (`broker.rack`).
         rack: Option<Arc<str>>,
         /// When the broker registered.
         timestamp: Timestamp,
     },
-    /// `/controller`, ephemeral.
+    /// The ephemeral znode `/controller`, which names the active controller.
     Controller {
         /// The broker that is the controller.
         broker: BrokerId,
         /// When the broker became the controller.
         timestamp: Timestamp,
     },
-    /// `/controller_epoch`.
+    /// The znode `/controller_epoch`, which stores the current controller epoch.
     ControllerEpoch(ControllerEpoch),
     /// `/brokers/topics/<topic>`: the replica assignment of each partition. The lists of adding and removing replicas
     /// (KIP-455) are empty unless a reassignment is in progress.
     Topic(Arc<BTreeMap<i32, ReplicaAssignment>>),
-    /// `/brokers/topics/<topic>/partitions/<n>/state`.
+    /// The znode `/brokers/topics/<topic>/partitions/<n>/state`, which stores a partition's leader and ISR.
     PartitionState(PartitionState),
     /// `/config/topics/<topic>` and the other config znodes: the overrides of the broker's defaults.
     Config(Arc<BTreeMap<String, String>>),
     /// `/config/changes/config_change_<n>`: the entity whose configuration changed, such as `topics/orders`.
     ConfigChange(Arc<str>),
-    /// `/isr_change_notification/isr_change_<n>`.
+    /// The znode `/isr_change_notification/isr_change_<n>`, which lists partitions whose ISR has changed.
     IsrChange(Arc<[TopicPartition]>),
     /// `/log_dir_event_notification/log_dir_event_<n>`: a broker whose log directory failed (KIP-112).
     LogDirEvent(BrokerId),
-    /// `/admin/preferred_replica_election`.
+    /// The znode `/admin/preferred_replica_election`, which lists the partitions for a preferred leader election.
     PreferredReplicaElection(Arc<[TopicPartition]>),
-    /// `/admin/reassign_partitions`.
+    /// The znode `/admin/reassign_partitions`, which has the target replicas of the partitions to reassign.
     ReassignPartitions(Arc<BTreeMap<TopicPartition, Vec<BrokerId>>>),
     /// `/latest_producer_id_block`: the block of producer ids that was last allocated to a broker.
     ProducerIdBlock {
@@ -91,30 +91,30 @@ pub struct PartitionState {
     pub controller_epoch: ControllerEpoch,
 }
 
-/// `/controller`.
+/// The ZooKeeper path `/controller`.
 pub const CONTROLLER: &str = "/controller";
-/// `/controller_epoch`.
+/// The ZooKeeper path `/controller_epoch`.
 pub const CONTROLLER_EPOCH: &str = "/controller_epoch";
-/// `/brokers/ids`.
+/// The ZooKeeper path `/brokers/ids`.
 pub const BROKER_IDS: &str = "/brokers/ids";
-/// `/brokers/topics`.
+/// The ZooKeeper path `/brokers/topics`.
 pub const TOPICS: &str = "/brokers/topics";
-/// `/config/topics`.
+/// The ZooKeeper path `/config/topics`.
 pub const TOPIC_CONFIGS: &str = "/config/topics";
-/// `/config/changes`.
+/// The ZooKeeper path `/config/changes`.
 pub const CONFIG_CHANGES: &str = "/config/changes";
-/// `/isr_change_notification`.
+/// The ZooKeeper path `/isr_change_notification`.
 pub const ISR_CHANGES: &str = "/isr_change_notification";
-/// `/log_dir_event_notification`.
+/// The ZooKeeper path `/log_dir_event_notification`.
 pub const LOG_DIR_EVENTS: &str = "/log_dir_event_notification";
-/// `/admin/delete_topics`.
+/// The ZooKeeper path `/admin/delete_topics`.
 pub const DELETE_TOPICS: &str = "/admin/delete_topics";
-/// `/admin/preferred_replica_election`.
+/// The ZooKeeper path `/admin/preferred_replica_election`.
 pub const PREFERRED_REPLICA_ELECTION: &str = "/admin/preferred_replica_election";
-/// `/admin/reassign_partitions`.
+/// The ZooKeeper path `/admin/reassign_partitions`.
 pub const REASSIGN_PARTITIONS: &str = "/admin/reassign_partitions";
 
-/// `/latest_producer_id_block`.
+/// The ZooKeeper path `/latest_producer_id_block`.
 pub const PRODUCER_IDS: &str = "/latest_producer_id_block";
 
 /// The persistent paths that exist in a fresh cluster (`KafkaZkClient.makeSurePersistentPathExists`), parents first.
@@ -134,32 +134,32 @@ pub const PERSISTENT_PATHS: &[&str] = &[
     LOG_DIR_EVENTS,
 ];
 
-/// `/brokers/ids/<id>`.
+/// Returns the ZooKeeper path `/brokers/ids/<id>`.
 pub fn broker_path(broker: BrokerId) -> Path {
     format!("{BROKER_IDS}/{broker}").into()
 }
 
-/// `/brokers/topics/<topic>`.
+/// Returns the ZooKeeper path `/brokers/topics/<topic>`.
 pub fn topic_path(topic: Topic) -> Path {
     format!("{TOPICS}/{topic}").into()
 }
 
-/// `/brokers/topics/<topic>/partitions`.
+/// Returns the ZooKeeper path `/brokers/topics/<topic>/partitions`.
 pub fn partitions_path(topic: Topic) -> Path {
     format!("{TOPICS}/{topic}/partitions").into()
 }
 
-/// `/brokers/topics/<topic>/partitions/<n>`.
+/// Returns the ZooKeeper path `/brokers/topics/<topic>/partitions/<n>`.
 pub fn partition_path(partition: TopicPartition) -> Path {
     format!("{TOPICS}/{}/partitions/{}", partition.topic, partition.partition).into()
 }
 
-/// `/brokers/topics/<topic>/partitions/<n>/state`.
+/// Returns the ZooKeeper path `/brokers/topics/<topic>/partitions/<n>/state`.
 pub fn state_path(partition: TopicPartition) -> Path {
     format!("{TOPICS}/{}/partitions/{}/state", partition.topic, partition.partition).into()
 }
 
-/// `/config/topics/<topic>`.
+/// Returns the ZooKeeper path `/config/topics/<topic>`.
 pub fn topic_config_path(topic: Topic) -> Path {
     format!("{TOPIC_CONFIGS}/{topic}").into()
 }

@@ -13,57 +13,58 @@ use std::sync::Arc;
 /// The broker settings that the simulation uses.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
-    /// `broker.id`.
+    /// The broker setting `broker.id`.
     pub id: BrokerId,
-    /// `broker.rack`.
+    /// The broker setting `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// `zookeeper.session.timeout.ms`.
+    /// The broker setting `zookeeper.session.timeout.ms`.
     pub zookeeper_session_timeout: Micros,
-    /// `replica.lag.time.max.ms`.
+    /// The broker setting `replica.lag.time.max.ms`.
     pub replica_lag_time_max: Micros,
-    /// `replica.fetch.min.bytes`.
+    /// The broker setting `replica.fetch.min.bytes`.
     pub replica_fetch_min_bytes: u32,
-    /// `replica.fetch.wait.max.ms`.
+    /// The broker setting `replica.fetch.wait.max.ms`.
     pub replica_fetch_wait_max: Micros,
-    /// `replica.fetch.max.bytes`.
+    /// The broker setting `replica.fetch.max.bytes`.
     pub replica_fetch_max_bytes: u32,
     /// `fetch.max.bytes`: the maximum size of a fetch response. Unlimited before 2.5 (KIP-541).
     pub fetch_max_bytes: u32,
-    /// `max.incremental.fetch.session.cache.slots`. Zero before 1.1, which added fetch sessions (KIP-227).
+    /// The broker setting `max.incremental.fetch.session.cache.slots`. Zero before 1.1, which added fetch sessions
+    /// (KIP-227).
     pub fetch_sessions: u32,
-    /// `replica.fetch.response.max.bytes`.
+    /// The broker setting `replica.fetch.response.max.bytes`.
     pub replica_fetch_response_max_bytes: u32,
-    /// `replica.fetch.backoff.ms`.
+    /// The broker setting `replica.fetch.backoff.ms`.
     pub replica_fetch_backoff: Micros,
-    /// `replica.socket.timeout.ms`.
+    /// The broker setting `replica.socket.timeout.ms`.
     pub replica_socket_timeout: Micros,
-    /// `num.replica.fetchers`.
+    /// The broker setting `num.replica.fetchers`.
     pub num_replica_fetchers: u8,
-    /// `replica.high.watermark.checkpoint.interval.ms`.
+    /// The broker setting `replica.high.watermark.checkpoint.interval.ms`.
     pub high_watermark_checkpoint_interval: Micros,
-    /// `log.flush.scheduler.interval.ms`.
+    /// The broker setting `log.flush.scheduler.interval.ms`.
     pub log_flush_scheduler_interval: Micros,
-    /// `log.flush.offset.checkpoint.interval.ms`.
+    /// The broker setting `log.flush.offset.checkpoint.interval.ms`.
     pub log_flush_offset_checkpoint_interval: Micros,
-    /// `log.flush.start.offset.checkpoint.interval.ms`.
+    /// The broker setting `log.flush.start.offset.checkpoint.interval.ms`.
     pub log_flush_start_offset_checkpoint_interval: Micros,
-    /// `log.retention.check.interval.ms`.
+    /// The broker setting `log.retention.check.interval.ms`.
     pub log_retention_check_interval: Micros,
-    /// `auto.leader.rebalance.enable`.
+    /// The broker setting `auto.leader.rebalance.enable`.
     pub auto_leader_rebalance: bool,
-    /// `leader.imbalance.check.interval.seconds`.
+    /// The broker setting `leader.imbalance.check.interval.seconds`.
     pub leader_imbalance_check_interval: Micros,
-    /// `leader.imbalance.per.broker.percentage`.
+    /// The broker setting `leader.imbalance.per.broker.percentage`.
     pub leader_imbalance_percentage: u32,
     /// `delete.topic.enable`: off by default up to 0.11.
     pub delete_topic_enable: bool,
-    /// `controlled.shutdown.enable`.
+    /// The broker setting `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
-    /// `controlled.shutdown.max.retries`.
+    /// The broker setting `controlled.shutdown.max.retries`.
     pub controlled_shutdown_max_retries: u32,
-    /// `controlled.shutdown.retry.backoff.ms`.
+    /// The broker setting `controlled.shutdown.retry.backoff.ms`.
     pub controlled_shutdown_retry_backoff: Micros,
-    /// `controller.socket.timeout.ms`.
+    /// The broker setting `controller.socket.timeout.ms`.
     pub controller_socket_timeout: Micros,
     /// `request.timeout.ms` of the broker's own requests.
     pub request_timeout: Micros,
@@ -71,7 +72,7 @@ pub struct BrokerConfig {
     pub broker_heartbeat_interval: Micros,
     /// `broker.session.timeout.ms`: how long the controller waits for a heartbeat before it fences a broker (KIP-631).
     pub broker_session_timeout: Micros,
-    /// `initial.broker.registration.timeout.ms`.
+    /// The broker setting `initial.broker.registration.timeout.ms`.
     pub initial_broker_registration_timeout: Micros,
     /// `metadata.max.idle.interval.ms`: the active controller appends a record at least this often (KIP-835).
     pub metadata_max_idle_interval: Micros,
@@ -79,8 +80,8 @@ pub struct BrokerConfig {
     pub unclean_leader_election_interval: Micros,
     /// `metadata.log.max.record.bytes.between.snapshots`: the number of committed bytes that triggers a snapshot.
     pub metadata_snapshot_bytes: u64,
-    /// `metadata.log.max.snapshot.interval.ms` (from 3.4 on): the time after which a new snapshot is due. Zero disables
-    /// time-based snapshots.
+    /// The broker setting `metadata.log.max.snapshot.interval.ms` (from 3.4 on): the time after which a new snapshot is
+    /// due. Zero disables time-based snapshots.
     pub metadata_snapshot_interval: Micros,
     /// `metadata.max.retention.bytes`: if the metadata log and its snapshots together are larger than this, records
     /// that a snapshot covers are deleted.
@@ -90,37 +91,38 @@ pub struct BrokerConfig {
     /// `controller.quorum.fetch.snapshot.max.bytes`: the maximum number of snapshot bytes in one FetchSnapshot
     /// response.
     pub snapshot_piece_bytes: u32,
-    /// `controller.quorum.auto.join.enable` (from 4.2 on): a controller that is not a voter requests to become one.
+    /// The broker setting `controller.quorum.auto.join.enable` (from 4.2 on): a controller that is not a voter requests
+    /// to become one.
     pub quorum_auto_join: bool,
     /// The timeouts among the `controller.quorum.*` settings.
     pub quorum_timeouts: QuorumTimeouts,
-    /// `num.partitions`.
+    /// The broker setting `num.partitions`.
     pub num_partitions: i32,
-    /// `default.replication.factor`.
+    /// The broker setting `default.replication.factor`.
     pub default_replication_factor: i16,
-    /// `replica.selector.class` is RackAwareReplicaSelector (KIP-392).
+    /// Whether `replica.selector.class` is RackAwareReplicaSelector (KIP-392).
     pub rack_aware_reads: bool,
-    /// `group.initial.rebalance.delay.ms`; absent before 0.11 (KIP-134).
+    /// The broker setting `group.initial.rebalance.delay.ms`; absent before 0.11 (KIP-134).
     pub group_initial_rebalance_delay: Option<Micros>,
-    /// `group.min.session.timeout.ms`.
+    /// The broker setting `group.min.session.timeout.ms`.
     pub group_min_session_timeout: Micros,
-    /// `group.max.session.timeout.ms`.
+    /// The broker setting `group.max.session.timeout.ms`.
     pub group_max_session_timeout: Micros,
-    /// `offsets.topic.num.partitions`.
+    /// The broker setting `offsets.topic.num.partitions`.
     pub offsets_topic_partitions: i32,
-    /// `offsets.topic.replication.factor`.
+    /// The broker setting `offsets.topic.replication.factor`.
     pub offsets_topic_replication_factor: i16,
-    /// `offsets.topic.segment.bytes`.
+    /// The broker setting `offsets.topic.segment.bytes`.
     pub offsets_topic_segment_bytes: u32,
-    /// `offsets.commit.timeout.ms`.
+    /// The broker setting `offsets.commit.timeout.ms`.
     pub offsets_commit_timeout: Micros,
-    /// `offset.metadata.max.bytes`.
+    /// The broker setting `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: u32,
-    /// `offsets.retention.minutes`.
+    /// The broker setting `offsets.retention.minutes`.
     pub offsets_retention: Micros,
-    /// `offsets.retention.check.interval.ms`.
+    /// The broker setting `offsets.retention.check.interval.ms`.
     pub offsets_retention_check_interval: Micros,
-    /// `offsets.load.buffer.size`.
+    /// The broker setting `offsets.load.buffer.size`.
     pub offsets_load_buffer_size: u32,
     /// The settings of the transaction coordinator.
     pub transactions: TransactionConfig,
@@ -192,8 +194,8 @@ settings! {
     }
 }
 
-/// The group coordinator reads `offset.metadata.max.bytes`, but the setting changes no run: simulated consumers commit
-/// no metadata with their offsets.
+/// The group coordinator reads `offset.metadata.max.bytes`, but the setting has no effect on a simulation: simulated
+/// consumers commit no metadata with their offsets.
 const OFFSET_METADATA: &str = "offset.metadata.max.bytes";
 
 /// The names of the broker settings that affect the simulation.
@@ -209,7 +211,8 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
 }
 
 impl BrokerConfig {
-    /// Builds the settings of a broker: the defaults of `era`, overridden by `settings` (Kafka's name, value as text).
+    /// Builds the settings of a broker: the defaults of its release, overridden by `settings` (Kafka's name, value as
+    /// text).
     ///
     /// # Errors
     /// Returns an error for the first invalid setting.

@@ -13,41 +13,41 @@ use std::sync::Arc;
 /// A consumer's settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ConsumerConfig {
-    /// `fetch.min.bytes`.
+    /// The consumer setting `fetch.min.bytes`.
     pub fetch_min_bytes: u32,
-    /// `fetch.max.bytes`.
+    /// The consumer setting `fetch.max.bytes`.
     pub fetch_max_bytes: u32,
-    /// `max.partition.fetch.bytes`.
+    /// The consumer setting `max.partition.fetch.bytes`.
     pub max_partition_fetch_bytes: u32,
-    /// `fetch.max.wait.ms`.
+    /// The consumer setting `fetch.max.wait.ms`.
     pub fetch_max_wait: Micros,
-    /// `request.timeout.ms`.
+    /// The consumer setting `request.timeout.ms`.
     pub request_timeout: Micros,
-    /// `retry.backoff.ms`.
+    /// The consumer setting `retry.backoff.ms`.
     pub retry_backoff: Micros,
-    /// `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
+    /// The consumer setting `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
     pub retry_backoff_max: Micros,
-    /// `metadata.max.age.ms`.
+    /// The consumer setting `metadata.max.age.ms`.
     pub metadata_max_age: Micros,
-    /// `reconnect.backoff.ms`.
+    /// The consumer setting `reconnect.backoff.ms`.
     pub reconnect_backoff: Micros,
-    /// `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
+    /// The consumer setting `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
     pub reconnect_backoff_max: Micros,
-    /// `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
+    /// The consumer setting `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
     pub connection_setup_timeout: Option<Micros>,
-    /// `socket.connection.setup.timeout.max.ms`.
+    /// The consumer setting `socket.connection.setup.timeout.max.ms`.
     pub connection_setup_timeout_max: Option<Micros>,
-    /// `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
+    /// The consumer setting `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
-    /// `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
+    /// The consumer setting `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
     pub rebootstrap_trigger: Option<Micros>,
-    /// `connections.max.idle.ms`; `None` keeps idle connections open.
+    /// The consumer setting `connections.max.idle.ms`; `None` keeps idle connections open.
     pub connections_max_idle: Option<Micros>,
-    /// `auto.offset.reset`.
+    /// The consumer setting `auto.offset.reset`.
     pub auto_offset_reset: OffsetReset,
-    /// `client.rack` (KIP-392).
+    /// The consumer setting `client.rack` (KIP-392).
     pub client_rack: Option<Arc<str>>,
-    /// `isolation.level`.
+    /// The consumer setting `isolation.level`.
     pub isolation: IsolationLevel,
     /// The settings that apply when the consumer is a member of a group.
     pub group: GroupConfig,
@@ -56,38 +56,38 @@ pub struct ConsumerConfig {
 /// A consumer's settings as a member of a group.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
-    /// `group.id`.
+    /// The consumer setting `group.id`.
     pub id: Option<Arc<str>>,
-    /// `group.instance.id` (KIP-345).
+    /// The consumer setting `group.instance.id` (KIP-345).
     pub instance: Option<Arc<str>>,
-    /// `client.id`.
+    /// The consumer setting `client.id`.
     pub client: Option<Arc<str>>,
     /// `partition.assignment.strategy`: the assignors, in order of preference.
     pub assignors: Vec<Assignor>,
-    /// `session.timeout.ms`.
+    /// The consumer setting `session.timeout.ms`.
     pub session_timeout: Micros,
-    /// `heartbeat.interval.ms`.
+    /// The consumer setting `heartbeat.interval.ms`.
     pub heartbeat_interval: Micros,
-    /// `max.poll.interval.ms`.
+    /// The consumer setting `max.poll.interval.ms`.
     pub max_poll_interval: Micros,
-    /// `max.poll.records`.
+    /// The consumer setting `max.poll.records`.
     pub max_poll_records: u32,
-    /// `enable.auto.commit`.
+    /// The consumer setting `enable.auto.commit`.
     pub auto_commit: bool,
-    /// `auto.commit.interval.ms`.
+    /// The consumer setting `auto.commit.interval.ms`.
     pub auto_commit_interval: Micros,
-    /// `default.api.timeout.ms`; absent before 2.0 (KIP-266).
+    /// The consumer setting `default.api.timeout.ms`; absent before 2.0 (KIP-266).
     pub api_timeout: Option<Micros>,
 }
 
-/// `auto.offset.reset`.
+/// Where a consumer starts when it has no valid position (`auto.offset.reset`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OffsetReset {
-    /// `earliest`.
+    /// `auto.offset.reset=earliest`: the consumer starts at the log start offset.
     Earliest,
-    /// `latest`.
+    /// `auto.offset.reset=latest`: the consumer starts at the end of the log.
     Latest,
-    /// `none`: report an error to the application.
+    /// `auto.offset.reset=none`: the consumer reports an error to the application.
     None,
 }
 
@@ -139,7 +139,7 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
 }
 
 impl ConsumerConfig {
-    /// Builds the settings of a consumer: the defaults of `era`, overridden by `settings`.
+    /// Builds the settings of a consumer: the defaults of its release, overridden by `settings`.
     ///
     /// # Errors
     /// Returns an error for the first invalid setting.

@@ -32,10 +32,10 @@ pub struct Definition {
     validators: Runs<Validator>,
 }
 
-/// `ConfigDef.Type`.
+/// The type of a setting's value (`ConfigDef.Type`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ValueType {
-    /// `true` or `false`.
+    /// A setting whose value is `true` or `false`.
     Boolean,
     /// A 16-bit integer.
     Short,
@@ -65,9 +65,9 @@ pub enum DefaultValue {
 /// A constraint on the value of a setting, in addition to its type.
 #[derive(Clone, PartialEq, Debug)]
 enum Validator {
-    /// An inclusive range. The bounds are strings, as Kafka prints them.
+    /// The value must be in an inclusive range. The bounds are strings, as Kafka prints them.
     Range { least: Option<&'static str>, most: Option<&'static str> },
-    /// An inclusive range (lower bound, upper bound), and one more allowed value outside it.
+    /// The value must be in an inclusive range (lower bound, upper bound), or be one more allowed value outside it.
     RangeOr(&'static str, &'static str, &'static str),
     /// The value must be one of `values`. For a list, each element must be.
     OneOf { values: Vec<&'static str>, any_case: bool },
@@ -84,7 +84,8 @@ struct Runs<T> {
 #[derive(Clone, Debug)]
 struct Run<T> {
     range: ReleaseRange,
-    /// The first and last release (or release line) as written in the table. The last is `None` if the range is open.
+    /// The first and last release (or minor version, such as `2.8`) to which the value applies, as written in the table
+    /// of settings. The last is `None` if the range is open.
     lines: (&'static str, Option<&'static str>),
     value: T,
 }
@@ -210,8 +211,8 @@ impl Definition {
 
     /// Returns the definition of the setting with this name, if any release has it.
     pub fn find(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        // Names share long prefixes, and every trial looks up hundreds of them. Searching an array of checksums needs
-        // only one string comparison.
+        // Setting names share long prefixes, and every simulated run looks up hundreds of them. Searching an array of
+        // checksums needs only one string comparison.
         static BY_CHECKSUM: [OnceLock<Vec<(u32, &Definition)>>; 4] = [const { OnceLock::new() }; 4];
         let checksum = |name: &str| crc32c::crc32c(name.as_bytes());
         let all = BY_CHECKSUM[kind as usize].get_or_init(|| {
@@ -263,7 +264,7 @@ impl Definition {
 
     /// Describes the releases that have the setting, for example `2.1 and later`.
     pub fn known_in_words(&self) -> String {
-        // A setting that was added in a patch release can be missing from the first releases of the next release line.
+        // A setting that was added in a patch release can be missing from the first releases of the next minor version.
         let together = |one: &Run<_>, next: &Run<_>| Release::follow_each_other(one.range, next.range);
         let parts = self.defaults.runs.chunk_by(together).map(|runs| {
             let (first, last) = (runs[0].lines.0, runs[runs.len() - 1].lines.1);

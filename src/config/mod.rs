@@ -44,13 +44,13 @@ use std::fmt;
 /// The component that a setting belongs to.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ConfigKind {
-    /// `server.properties`.
+    /// Broker settings, as in `server.properties`.
     Broker,
     /// Topic settings.
     Topic,
-    /// `ProducerConfig`.
+    /// Producer settings (`ProducerConfig`).
     Producer,
-    /// `ConsumerConfig`.
+    /// Consumer settings (`ConsumerConfig`).
     Consumer,
 }
 
@@ -121,19 +121,19 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// Returns whether the release of `era` has the setting but the simulation does not use it.
+/// Returns whether this release has the setting but the simulation does not use it.
 pub fn has_no_effect(kind: ConfigKind, era: &Era, name: &str) -> bool {
     is_passed_on(kind, name) || (default_of(kind, era, name).is_some() && !has_an_effect(kind, name))
 }
 
-/// Returns the names of the settings that the release of `era` has, sorted.
+/// Returns the names of the settings that this release has, sorted.
 pub fn names(kind: ConfigKind, era: &Era) -> impl Iterator<Item = &'static str> {
     let release = era.release;
     let known = move |definition: &&Definition| definition.default_in(release).is_some();
     Definition::all(kind).iter().filter(known).map(|definition| definition.name)
 }
 
-/// Returns the default of a setting in `era`, or `None` if that release does not have the setting.
+/// Returns the default of a setting in a release, or `None` if that release does not have the setting.
 pub fn default_of(kind: ConfigKind, era: &Era, name: &str) -> Option<DefaultValue> {
     Definition::find(kind, name)?.default_in(era.release)
 }
@@ -256,8 +256,8 @@ mod tests {
             let listed = match kind {
                 ConfigKind::Broker => broker::effective().collect::<std::collections::BTreeSet<_>>().len(),
                 ConfigKind::Topic => topic::TOPIC_SETTINGS.len(),
-                // Subtract the two backoff settings that a client lists twice, because a second field falls back to
-                // each.
+                // Subtract the two backoff settings that are in a client's list of settings twice, because each is also
+                // the fallback of a second field.
                 ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
                 ConfigKind::Consumer => consumer::effective().count() - 2,
             };

@@ -19,63 +19,63 @@ use std::sync::Arc;
 /// A producer's settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProducerConfig {
-    /// `acks`.
+    /// The producer setting `acks`.
     pub acks: Acks,
     /// Whether the producer sends sequence numbers: `enable.idempotence`, or the default of its release.
     pub idempotence: bool,
-    /// `retries`.
+    /// The producer setting `retries`.
     pub retries: u32,
-    /// `retry.backoff.ms`.
+    /// The producer setting `retry.backoff.ms`.
     pub retry_backoff: Micros,
-    /// `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
+    /// The producer setting `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
     pub retry_backoff_max: Micros,
-    /// `delivery.timeout.ms`; absent before 2.1 (KIP-91).
+    /// The producer setting `delivery.timeout.ms`; absent before 2.1 (KIP-91).
     pub delivery_timeout: Option<Micros>,
-    /// `request.timeout.ms`.
+    /// The producer setting `request.timeout.ms`.
     pub request_timeout: Micros,
-    /// `max.in.flight.requests.per.connection`.
+    /// The producer setting `max.in.flight.requests.per.connection`.
     pub max_in_flight: u32,
-    /// `max.block.ms`.
+    /// The producer setting `max.block.ms`.
     pub max_block: Micros,
-    /// `linger.ms`.
+    /// The producer setting `linger.ms`.
     pub linger: Micros,
-    /// `compression.type`.
+    /// The producer setting `compression.type`.
     pub compression: CompressionType,
-    /// `batch.size`.
+    /// The producer setting `batch.size`.
     pub batch_size: u32,
-    /// `max.request.size`.
+    /// The producer setting `max.request.size`.
     pub max_request_size: u32,
-    /// `buffer.memory`; `None` is unlimited.
+    /// The producer setting `buffer.memory`; `None` is unlimited.
     pub buffer_memory: Option<u64>,
-    /// `partitioner.ignore.keys` (from 3.3 on).
+    /// The producer setting `partitioner.ignore.keys` (from 3.3 on).
     pub ignores_keys: bool,
-    /// `partitioner.adaptive.partitioning.enable` (from 3.3 on).
+    /// The producer setting `partitioner.adaptive.partitioning.enable` (from 3.3 on).
     pub adapts_partitions: bool,
-    /// `metadata.max.age.ms`.
+    /// The producer setting `metadata.max.age.ms`.
     pub metadata_max_age: Micros,
-    /// `reconnect.backoff.ms`.
+    /// The producer setting `reconnect.backoff.ms`.
     pub reconnect_backoff: Micros,
-    /// `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
+    /// The producer setting `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
     pub reconnect_backoff_max: Micros,
-    /// `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
+    /// The producer setting `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
     pub connection_setup_timeout: Option<Micros>,
-    /// `socket.connection.setup.timeout.max.ms`.
+    /// The producer setting `socket.connection.setup.timeout.max.ms`.
     pub connection_setup_timeout_max: Option<Micros>,
-    /// `transactional.id`.
+    /// The producer setting `transactional.id`.
     pub transactional_id: Option<Arc<str>>,
-    /// `transaction.timeout.ms`.
+    /// The producer setting `transaction.timeout.ms`.
     pub transaction_timeout: Micros,
-    /// `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
+    /// The producer setting `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
     /// `trial.first.sequence`, which is not a setting of Kafka: the sequence number of the first batch for each
     /// partition, while an idempotent producer without transactions has its first producer id and epoch. In Kafka it is
     /// always 0.
     pub first_sequence: i32,
-    /// `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
+    /// The producer setting `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
     pub rebootstrap_trigger: Option<Micros>,
-    /// `connections.max.idle.ms`; `None` keeps idle connections open.
+    /// The producer setting `connections.max.idle.ms`; `None` keeps idle connections open.
     pub connections_max_idle: Option<Micros>,
-    /// `metadata.max.idle.ms`; absent before 2.5 (KIP-526).
+    /// The producer setting `metadata.max.idle.ms`; absent before 2.5 (KIP-526).
     pub metadata_max_idle: Option<Micros>,
 }
 
@@ -127,7 +127,7 @@ settings! {
 }
 
 impl ProducerConfig {
-    /// Builds the settings of a producer: the defaults of `era`, overridden by `settings`.
+    /// Builds the settings of a producer: the defaults of its release, overridden by `settings`.
     ///
     /// # Errors
     /// Returns an error for the first invalid setting.

@@ -20,29 +20,29 @@ pub struct CleanupPolicy {
 /// A topic's settings (`LogConfig`).
 #[derive(Clone, PartialEq, Debug)]
 pub struct TopicConfig {
-    /// `segment.bytes`.
+    /// The topic setting `segment.bytes`.
     pub segment_bytes: u64,
-    /// `segment.ms`.
+    /// The topic setting `segment.ms`.
     pub segment_ms: Micros,
-    /// `segment.index.bytes`.
+    /// The topic setting `segment.index.bytes`.
     pub segment_index_bytes: u64,
-    /// `index.interval.bytes`.
+    /// The topic setting `index.interval.bytes`.
     pub index_interval_bytes: u64,
-    /// `max.message.bytes`.
+    /// The topic setting `max.message.bytes`.
     pub max_message_bytes: u64,
-    /// `flush.messages`.
+    /// The topic setting `flush.messages`.
     pub flush_messages: u64,
-    /// `flush.ms`. `None` disables time-based flushes.
+    /// The topic setting `flush.ms`. `None` disables time-based flushes.
     pub flush_ms: Option<Micros>,
-    /// `min.insync.replicas`.
+    /// The topic setting `min.insync.replicas`.
     pub min_insync_replicas: usize,
-    /// `unclean.leader.election.enable`.
+    /// The topic setting `unclean.leader.election.enable`.
     pub unclean_leader_election: bool,
-    /// `message.timestamp.type` is LogAppendTime.
+    /// Whether `message.timestamp.type` is LogAppendTime.
     pub log_append_time: bool,
-    /// `message.timestamp.after.max.ms`; `None` is no limit.
+    /// The topic setting `message.timestamp.after.max.ms`; `None` is no limit.
     pub timestamp_after_max: Option<Micros>,
-    /// `cleanup.policy`.
+    /// The topic setting `cleanup.policy`.
     pub cleanup: CleanupPolicy,
 }
 

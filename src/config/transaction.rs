@@ -17,16 +17,16 @@ pub struct TransactionConfig {
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often the coordinator checks for expired
     /// transactional ids.
     pub expiration_interval: Micros,
-    /// `transaction.state.log.num.partitions`.
+    /// The broker setting `transaction.state.log.num.partitions`.
     pub log_partitions: i32,
-    /// `transaction.state.log.replication.factor`.
+    /// The broker setting `transaction.state.log.replication.factor`.
     pub log_replication_factor: i16,
-    /// `transaction.state.log.min.isr`.
+    /// The broker setting `transaction.state.log.min.isr`.
     pub log_min_isr: u32,
-    /// `transaction.state.log.segment.bytes`.
+    /// The broker setting `transaction.state.log.segment.bytes`.
     pub log_segment_bytes: u32,
-    /// `transaction.partition.verification.enable` (KIP-890, from 3.6 on). In older releases, only the rule
-    /// `transaction-verification` decides whether transactions are verified.
+    /// The broker setting `transaction.partition.verification.enable` (KIP-890, from 3.6 on). In older releases, only
+    /// the rule `transaction-verification` decides whether transactions are verified.
     pub verifies: bool,
     /// `producer.id.expiration.ms`: a partition removes the state of a producer that has not written for this long.
     /// Releases up to 3.3 use `transactional.id.expiration.ms` instead.

@@ -54,7 +54,7 @@ pub struct Requester {
 /// Records that a coordinator needs appended to a partition of its internal topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Store {
-    /// The number with which the broker reports the result of the append to the coordinator.
+    /// The id of this append, with which the broker reports its result to the coordinator.
     pub ticket: u64,
     /// The partition to append to.
     pub partition: TopicPartition,
@@ -73,7 +73,7 @@ pub struct Store {
 pub struct Reading {
     /// The batches in log order, with one entry for each fill of the load buffer.
     pub buffers: Vec<Vec<RecordBatch>>,
-    /// Why reading stopped.
+    /// Why the broker stopped reading the partition.
     pub end: End,
 }
 

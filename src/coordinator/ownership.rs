@@ -44,7 +44,7 @@ impl<Epoch: Copy> OwnedPartitions<Epoch> {
         is_new
     }
 
-    /// The lowest partition that waits to be loaded.
+    /// Returns the lowest-numbered partition that the coordinator still has to load.
     pub fn next_to_load(&self) -> Option<i32> {
         let loading = self.partitions.iter().find(|(_, (state, _))| *state == LoadState::Loading);
         loading.map(|(partition, _)| *partition)
@@ -63,22 +63,23 @@ impl<Epoch: Copy> OwnedPartitions<Epoch> {
         *state = next;
     }
 
-    /// Gives up a partition. Returns whether it was owned.
+    /// Makes the coordinator resign from a partition of its internal topic. Returns whether it owned the partition.
     pub fn resign(&mut self, partition: i32) -> bool {
         self.partitions.remove(&partition).is_some()
     }
 
-    /// The state of a partition and the epoch in which it was taken over, if it is owned.
+    /// Returns the load state of a partition and the epoch in which the coordinator took it over, if the coordinator
+    /// owns it.
     pub fn get(&self, partition: i32) -> Option<(LoadState, Epoch)> {
         self.partitions.get(&partition).copied()
     }
 
-    /// The state of a partition, if it is owned.
+    /// Returns the load state of a partition, if the coordinator owns it.
     pub fn state(&self, partition: i32) -> Option<LoadState> {
         self.get(partition).map(|(state, _)| state)
     }
 
-    /// The states of all owned partitions.
+    /// Returns the load states of all partitions that the coordinator owns.
     pub fn states(&self) -> impl Iterator<Item = LoadState> {
         self.partitions.values().map(|(state, _)| *state)
     }

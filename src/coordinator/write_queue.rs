@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 /// The writes of one coordinator. Each has an `Operation`: what the coordinator must do when the write completes.
 #[derive(Clone, Debug)]
 pub(crate) struct WriteQueue<Operation> {
-    /// Writes that the broker has not taken yet.
+    /// The coordinator's writes that have not been passed to the broker for appending yet.
     unsent: Vec<Store>,
-    /// The operation of each write that has not completed, by ticket.
+    /// What the coordinator must do when each pending write completes, by the id of the write.
     pending: BTreeMap<u64, Operation>,
     last_ticket: u64,
 }
@@ -18,20 +18,20 @@ impl<Operation> WriteQueue<Operation> {
         WriteQueue { unsent: Vec::new(), pending: BTreeMap::new(), last_ticket: 0 }
     }
 
-    /// Returns a number that this queue has not returned before.
+    /// Returns a new, unique id for a write.
     pub fn next_ticket(&mut self) -> u64 {
         self.last_ticket += 1;
         self.last_ticket
     }
 
-    /// Queues a write whose ticket came from [`WriteQueue::next_ticket`].
+    /// Queues a write whose id came from [`WriteQueue::next_ticket`].
     pub fn push(&mut self, write: Store, operation: Operation) {
         let replaced = self.pending.insert(write.ticket, operation);
         assert!(replaced.is_none(), "two writes have ticket {}", write.ticket);
         self.unsent.push(write);
     }
 
-    /// Whether the broker has writes to take.
+    /// Returns whether the coordinator has writes that the broker still has to append.
     pub fn has_unsent(&self) -> bool {
         !self.unsent.is_empty()
     }
@@ -41,7 +41,8 @@ impl<Operation> WriteQueue<Operation> {
         std::mem::take(&mut self.unsent)
     }
 
-    /// Takes the operation of a write that was committed or failed. Returns `None` if the operation was abandoned.
+    /// Removes and returns the pending operation of a write that was committed or failed. Returns `None` if the
+    /// coordinator has stopped waiting for the write.
     pub fn complete(&mut self, ticket: u64) -> Option<Operation> {
         self.pending.remove(&ticket)
     }

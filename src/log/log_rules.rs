@@ -33,48 +33,60 @@ pub struct LogRules {
     pub epoch_cache: bool,
     /// The message format in which leaders append.
     pub format: MessageFormat,
-    /// Rule `epoch-entries`.
+    /// What a replica's leader epoch cache does with a new entry that conflicts with its existing entries (rule
+    /// `epoch-entries`).
     pub epoch_entries: EpochEntries,
-    /// Rule `directory-flush`.
+    /// Whether a broker flushes a directory after it has created or renamed files in it (rule `directory-flush`).
     pub directory_flush: DirectoryFlush,
-    /// Rule `index-entry`.
+    /// Which offset a broker writes into an entry of the offset index (rule `index-entry`).
     pub index_entry: IndexEntry,
-    /// Rule `recovered-point`.
+    /// Where a starting broker sets the recovery point of a log, the offset up to which the log counts as flushed (rule
+    /// `recovered-point`).
     pub recovered_point: RecoveredPoint,
-    /// Rule `recovered-epochs`.
+    /// Which leader epochs a broker adds to the leader epoch cache during log recovery (rule `recovered-epochs`).
     pub recovered_epochs: RecoveredEpochs,
-    /// Rule `remembered-batches`.
+    /// How many recent batches of an idempotent producer a leader remembers to detect duplicates (rule
+    /// `remembered-batches`).
     pub remembered_batches: RememberedBatches,
-    /// Rule `producer-memory`.
+    /// How long a leader keeps the state of an idempotent producer whose records were deleted (rule `producer-memory`).
     pub producer_memory: ProducerMemory,
-    /// Rule `first-sequence`.
+    /// Which first sequence number a leader accepts from an idempotent producer that it has no state for (rule
+    /// `first-sequence`).
     pub first_sequence: FirstSequence,
     /// Rule `producer-known-only-from-marker`: the error for an out-of-order batch from a producer whose only state is
     /// a transaction marker.
     pub marker_only: MarkerOnly,
-    /// Rule `marker-memory`.
+    /// What a broker records in its producer state for a transaction marker, apart from the epochs (rule
+    /// `marker-memory`).
     pub marker_memory: MarkerMemory,
-    /// Rule `empty-transaction`.
+    /// How a leader treats a transaction marker for a transaction that has no records in the partition (rule
+    /// `empty-transaction`).
     pub empty_transaction: EmptyTransaction,
-    /// Rule `lost-segments`.
+    /// At which offset a broker restarts a log that has lost all records after its log start offset (rule
+    /// `lost-segments`).
     pub lost_segments: LostSegments,
-    /// Rule `empty-segment`.
+    /// What a broker does when it has to roll a log segment that is still empty (rule `empty-segment`).
     pub empty_segment: EmptySegment,
-    /// Rule `short-snapshot`.
+    /// What a broker does when it loads an incomplete producer snapshot file (rule `short-snapshot`).
     pub short_snapshot: ShortSnapshot,
-    /// Rule `rolled-producers`.
+    /// Whether the producer snapshot that a broker writes at a segment roll includes the new segment's first batch
+    /// (rule `rolled-producers`).
     pub rolled_producers: RolledProducers,
-    /// Rule `trimmed-epochs`.
+    /// Whether a broker flushes `leader-epoch-checkpoint` after it removes entries from the start or the end (rule
+    /// `trimmed-epochs`).
     pub trimmed_epochs: TrimmedEpochs,
-    /// Rule `forgotten-batch`.
+    /// How a leader responds to a batch that is older than every batch it remembers for that producer (rule
+    /// `forgotten-batch`).
     pub forgotten_batch: ForgottenBatch,
-    /// Rule `producer-snapshot`.
+    /// Whether a broker flushes a producer state snapshot after writing it (rule `producer-snapshot`).
     pub producer_snapshot: ProducerSnapshot,
     /// The order in which producers are written to a snapshot file.
     pub snapshot_order: HashOrder,
-    /// Rule `follower-sequences`.
+    /// What a follower does with a fetched batch whose sequence number is out of order for its producer (rule
+    /// `follower-sequences`).
     pub follower_sequences: FollowerSequences,
-    /// Rule `planted`.
+    /// Which bug is planted in the brokers, the controller or the clients, to test that a property detects it (rule
+    /// `planted`).
     pub planted: Planted,
 }
 

@@ -90,7 +90,8 @@ notes! {
             to: Offset,
             /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
-            /// The behaviour selected by the rule `deletion-policy`, if the deletion violates the topic's cleanup policy.
+            /// The behaviour selected by the rule `deletion-policy`, if the deletion violates the topic's cleanup
+            /// policy.
             decided: Option<Decided>,
         },
         /// The leader rejected a DeleteRecords request.

@@ -1,5 +1,5 @@
 //! A minimal network with a latency of one millisecond, for unit tests with several nodes. Per-node clocks, fault
-//! injection and stories are only available in the simulator.
+//! injection and a printed account of the run are only available in the simulator.
 
 use super::TestEnv;
 use crate::era::Era;
@@ -85,7 +85,7 @@ impl<N: Node> Network<N> {
         self.push(after, Event::Input { node, incarnation: self.incarnations[node], from, input });
     }
 
-    /// Runs one step of a node with this input, at the current time.
+    /// Makes a node handle this input, at the current time.
     pub fn step(&mut self, node: usize, input: Input) {
         let Some(process) = &mut self.nodes[node] else { return };
         self.envs[node].now = self.now;
