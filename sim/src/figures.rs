@@ -1,5 +1,5 @@
-//! The client figures of a run: what producers and consumers experienced, whatever the cause. Every summary starts with
-//! them.
+//! The client statistics of a run ([`Figures`]): what producers and consumers experienced, whatever the cause. Every
+//! summary of a run starts with them.
 //!
 //! Each record that an application wanted to send has exactly one outcome. It is *written* (with `acks=0`: sent), it
 //! has *failed* with a Kafka error, it is *unanswered* when the run ends, or it was *never sent* because its producer
@@ -26,9 +26,10 @@ pub struct Figures {
     pub unconfirmed: u64,
     /// The number of `acks=0` records that were still in flight when the run ended.
     pub under_way: u64,
-    /// The number of records whose send failed, by Kafka error name. The sum is `record-error-total` of all producers.
+    /// The number of records whose `send()` failed, by Kafka error name. The sum is `record-error-total` of all
+    /// producers.
     pub failed: BTreeMap<&'static str, u64>,
-    /// The number of records whose send had not completed when the run ended.
+    /// The number of records whose `send()` had neither been acknowledged nor failed when the run ended.
     pub unanswered: u64,
     /// The number of records that the scenario wanted to send, but that were never sent.
     pub never_sent: u64,
@@ -36,11 +37,11 @@ pub struct Figures {
     pub lost: u64,
     /// The number of `lost` records that were sent with `acks=0`. Most of these were never appended to a log.
     pub lost_unconfirmed: u64,
-    /// The number of `written` records whose transaction was aborted.
+    /// The number of acknowledged records (counted in `written`) whose transaction was aborted.
     pub aborted: u64,
-    /// The number of `written` records whose transaction is still open.
+    /// The number of acknowledged records (counted in `written`) whose transaction is still open.
     pub open: u64,
-    /// The number of records that `poll` returned, including repeats.
+    /// The number of records that `poll` returned. A record that was returned several times is counted each time.
     pub read: u64,
     /// The number of distinct records that `poll` returned.
     pub read_once: u64,
@@ -59,9 +60,10 @@ pub struct Figures {
     pub failed_calls: BTreeMap<String, u64>,
     /// Partitions that have no leader when the run ends.
     pub left_leaderless: Vec<TopicPartition>,
-    /// The partition and duration of the longest wait for the result of a send, including sends that are still waiting.
+    /// The partition and duration of the longest wait for the result of a `send()` call, including calls that are still
+    /// waiting.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// The mean wait for the result of a send, over written, failed and unanswered records.
+    /// The mean wait for the result of a `send()` call, over all records: written, failed, and still waiting.
     pub mean_wait: Option<Micros>,
     /// Partitions that had no leader for some time, or fewer in-sync replicas than `min.insync.replicas`.
     pub outages: Vec<(TopicPartition, Outage)>,
@@ -70,7 +72,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Computes the figures of a finished run.
+    /// Computes the client statistics of a finished run.
     pub fn of(world: &World, audit: &Audit) -> Figures {
         let World { checks, nodes, outages, .. } = world;
         let (consumed, ledger) = (&checks.consumed, &checks.ledger);
@@ -136,7 +138,7 @@ impl Figures {
         if self.has_readers { self.committed().saturating_sub(self.read_once) } else { 0 }
     }
 
-    /// Returns the number of records whose send failed.
+    /// Returns the number of records whose `send()` failed.
     pub fn failed(&self) -> u64 {
         self.failed.values().sum()
     }
@@ -146,7 +148,7 @@ impl Figures {
         self.written + self.failed() + self.unanswered + self.never_sent
     }
 
-    /// Returns the longest wait for the result of a send.
+    /// Returns the longest time that an application waited for the result of a `send()` call.
     pub fn waited(&self) -> Micros {
         self.longest_wait.map_or(Micros::ZERO, |(_, waited)| waited)
     }
@@ -173,7 +175,8 @@ impl Figures {
             all.collect::<Vec<_>>()
         };
         let too_few = |outage: &Outage| match outage.highest_minimum {
-            // With a minimum of 1, this outage is already reported as "no leader".
+            // With `min.insync.replicas=1`, a partition is below the minimum only while it has no leader, which is
+            // reported separately.
             0 | 1 => (Micros::ZERO, Micros::ZERO),
             _ => (outage.longest_below_min_isr, outage.below_min_isr),
         };
@@ -214,8 +217,8 @@ impl Figures {
         Some(format!("{read_once}{of} read{again}"))
     }
 
-    /// Returns a short phrase for each kind of client failure; empty if there is none. Lost records are in the verdict
-    /// instead.
+    /// Returns a short phrase for each kind of client failure, such as failed `send()` calls or commits. Empty if there
+    /// is none. Lost records are not included, because the run's overall result (its verdict) reports them.
     pub fn damage(&self) -> Vec<String> {
         let mut damage = Vec::new();
         if self.failed() > 0 {
@@ -266,7 +269,7 @@ impl Figures {
         open.into_iter().chain(leaderless).collect()
     }
 
-    /// Summarizes the client figures in one line.
+    /// Summarizes in one line what the clients experienced: records written, failed, lost and read, and waiting times.
     pub fn in_words(&self) -> String {
         let mut told = Vec::new();
         if self.wanted() > 0 {
@@ -276,7 +279,7 @@ impl Figures {
             // With acks=0 a record may be lost before it is written.
             told.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " later" }));
         }
-        // Aborted records are not a failure, so they are not in capitals.
+        // The summary prints failures in capitals. Aborted records are not a failure, so they are in lower case.
         if self.aborted > 0 {
             told.push(format!("{} aborted", self.aborted));
         }
@@ -292,7 +295,7 @@ impl Figures {
         if told.is_empty() { "nothing sent, nothing read".to_owned() } else { told.join("; ") }
     }
 
-    /// Returns the named figures by which runs are compared.
+    /// Returns the client statistics as pairs of label and number, for tables that compare runs.
     pub fn numbers(&self) -> Vec<(&'static str, u64)> {
         vec![
             ("records lost", self.lost),
@@ -315,7 +318,7 @@ impl Figures {
         ]
     }
 
-    /// Returns the figures as JSON.
+    /// Returns the client statistics as JSON.
     pub fn json(&self) -> Json {
         json!({
             "records_wanted": self.wanted(),
@@ -359,15 +362,16 @@ impl Figures {
     }
 }
 
-/// The shortest wait that summaries report.
+/// The shortest wait, such as for the result of a `send()` call, that the summary of a run reports.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// The name of the figure for records read. Tables show it even when it is zero, if there are consumers.
+/// The label of the number of records read. Comparison tables show that number even when it is zero, if there are
+/// consumers.
 pub const RECORDS_READ: &str = "records read";
 
 const RECORDS_WRITTEN: &str = "records written";
 
-/// The names of the figures for which a lower value is worse.
+/// The labels of the client statistics for which a lower value is worse.
 pub const GAINS: [&str; 2] = [RECORDS_WRITTEN, RECORDS_READ];
 
 /// The longest uninterrupted duration of an outage, and its total duration.
@@ -382,7 +386,8 @@ fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
         1 => String::new(),
         many => format!(" and {} more", many - 1),
     };
-    // Tables show the longest uninterrupted duration, so report that first, and add the total if it is clearly larger.
+    // Comparison tables show an outage's longest uninterrupted duration, so report that first, and add the total
+    // duration if it is clearly larger.
     let at_once = match *total >= *longest + LONG_WAIT {
         true => format!(" in a row, {} ms in total", total.millis()),
         false => String::new(),
@@ -394,7 +399,8 @@ fn records(count: u64) -> &'static str {
     if count == 1 { "record" } else { "records" }
 }
 
-/// Lists kinds of failures. Counts are included only if there are several kinds.
+/// Formats the names of the errors that occurred as a list. Their counts are included only if there are several
+/// different errors.
 pub(crate) fn kinds<K: AsRef<str>>(failed: &BTreeMap<K, u64>) -> String {
     match failed.len() {
         1 => failed.keys().map(|kind| kind.as_ref().to_owned()).collect(),

@@ -1,10 +1,10 @@
 //! Measures how long each partition had no leader, had fewer in-sync replicas than `min.insync.replicas`, or had no
 //! reader in a consumer group ([`Unread`]).
 //!
-//! Outages are measured as clients experience them, from the first event of the story:
+//! Outages are measured as clients experience them, from the start of the scenario's steps:
 //!
 //! - A partition *has a leader* while its most recently elected leader is running, considers itself the leader, and is
-//!   reachable by a client. It has no leader from the moment that broker is killed, paused or disconnected from every
+//!   reachable by a client. It has no leader from the time that broker is killed, paused or disconnected from every
 //!   client, until a new leader takes over or the same one resumes.
 //! - A replica is *in sync* while it is in the leader's ISR, its broker is running, and the leader can reach it. A dead
 //!   broker that is still in the ISR does not count, because no `acks=all` write can be acknowledged while the leader
@@ -16,8 +16,8 @@
 //! broker until its session expires or `replica.lag.time.max.ms` passes. Only leaders report that metric, so it omits
 //! partitions without a leader.
 //!
-//! Left out: the effect of held or dropped messages on a leader, slow leaders, and partitions that never had a leader.
-//! Nothing is measured if the checkers are disabled. The measurements do not affect the hash of a run.
+//! Not measured: the effect of held or dropped messages on a leader, slow leaders, and partitions that never had a
+//! leader. Nothing is measured if the checkers are disabled. The measurements do not affect the hash of a run.
 
 mod readers;
 
@@ -35,7 +35,8 @@ use kafka::time::{Micros, Time};
 use readers::Readers;
 use std::sync::Arc;
 
-/// The outage times of one partition, or of several partitions combined.
+/// How long one partition, or several partitions combined, had no leader or fewer in-sync replicas than
+/// `min.insync.replicas`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Outage {
     /// The total time without a leader.
@@ -58,22 +59,22 @@ impl Outage {
     }
 }
 
-/// The outages of all partitions.
+/// Tracks for all partitions how long each had no leader, too few in-sync replicas, or no reader in a consumer group.
 #[derive(Clone, Default, Debug)]
 pub struct Outages {
     partitions: Arc<PartitionMap<Partition>>,
     readers: Readers,
-    /// Whether any link is cut.
+    /// Whether any network link between two nodes is cut.
     any_cut: bool,
 }
 
-/// The tracked state of one partition.
+/// The leader and ISR of one partition, as needed to measure how long it is unavailable.
 #[derive(Clone, Debug)]
 struct Partition {
     /// The current or most recent leader. `epoch` is its leader epoch.
     leader: NodeId,
     epoch: LeaderEpoch,
-    /// Whether that broker considers itself the leader, provided that it is running.
+    /// Whether the most recent leader still considers itself the leader, provided that it is running.
     leads: bool,
     /// Whether the topic is being deleted, in which case no outage is counted.
     is_deleted: bool,
@@ -170,7 +171,7 @@ impl Partition {
 }
 
 impl Outages {
-    /// Resets all measurements when the story starts.
+    /// Resets all outage measurements when the scenario's steps start, so that the cluster's startup does not count.
     pub fn begin(&mut self, now: Time) {
         for partition in Arc::make_mut(&mut self.partitions).values_mut() {
             partition.leaderless.restart(now);
@@ -214,8 +215,8 @@ impl Outages {
         worst(self.all(now), |outage| outage.longest_below_min_isr)
     }
 
-    /// Combines all partitions except those of internal topics: total times are summed, and longest times are the
-    /// maximum.
+    /// Returns the combined outage times of all partitions except those of internal topics: total times are summed, and
+    /// longest times are the maximum.
     pub fn total(&self, now: Time) -> Outage {
         self.all(now).fold(Outage::default(), |all, (_, one)| Outage {
             leaderless: all.leaderless + one.leaderless,
@@ -241,7 +242,7 @@ impl Outages {
         }
     }
 
-    /// Updates the readers after an event in which group members gained or lost partitions.
+    /// Updates which partitions are being read, after an event in which group members gained or lost partitions.
     #[inline]
     pub(crate) fn observe_groups(&mut self, deliveries: &[(NodeId, Delivery)], nodes: &Nodes, links: &Links) {
         let told = deliveries.iter().filter(|(_, delivery)| matches!(delivery, Delivery::Rebalanced(_)));
@@ -253,7 +254,8 @@ impl Outages {
         }
     }
 
-    /// Rechecks every partition after a process was paused or resumed, or a link was cut or healed.
+    /// Rechecks the availability of every partition after a process was paused or resumed, or a network link was cut or
+    /// restored.
     pub(crate) fn look_at_all(&mut self, nodes: &Nodes, links: &Links) {
         self.any_cut = links.any_cut();
         let context = Context { nodes, links, any_cut: self.any_cut };
@@ -388,8 +390,8 @@ mod tests {
                { "run_for": "5s" }"#,
         );
         let session = 17;
-        // `t-0` has one of two replicas left, so it is below the minimum from the kill on. `u-0` has two of three left,
-        // which is enough.
+        // Partition `t-0` has one of two replicas left, so it is below `min.insync.replicas` from the time the broker
+        // is killed. `u-0` has two of three left, which is enough.
         assert_eq!(seconds(&result), [(session, session + 5), (0, 0), (session, 0)]);
         let (worst, _) = result.world.outages.longest_leaderless(result.ended).unwrap();
         assert_eq!(worst, TopicPartition::new("t", 0));

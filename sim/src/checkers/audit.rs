@@ -1,8 +1,9 @@
 //! The audit: the final state of every record that an application sent, computed at the end of a run.
 //!
-//! For each send, the audit records whether and how it was acknowledged, and which nodes have a copy (running replicas,
-//! and the disks of brokers that are down or damaged). For a lost record it also records which broker dropped the last
-//! copy, when, by which rule, and whether the operator's settings allowed the loss.
+//! For each `send()` call, the audit records whether and how it was acknowledged, and which nodes have a copy of the
+//! record (running replicas, and the disks of brokers that are down or damaged). For a lost record it also records
+//! which broker dropped the last copy, when, under which release-dependent rule, and whether the operator's settings
+//! allowed the loss.
 //!
 //! A record that an operator has deleted is not lost: it is below the log start offset. A batch that is only partly
 //! below the log start offset counts as kept.
@@ -13,11 +14,12 @@
 //! offset is still a violation, which `leader-completeness` and `consistent-read` report. With `LogAppendTime` the two
 //! copies differ, and the record counts as lost.
 //!
-//! The offset of an unacknowledged record is unknown, so the audit searches the logs for the send's first value.
+//! The offset of an unacknowledged record is unknown, so the audit searches the logs for the value of the first record
+//! of that `send()` call.
 //!
-//! A run may send a million records. To save memory, the ledger stores the sends, and the audit stores one shared
-//! outcome for consecutive sends of a partition that ended the same way. [`Records`] builds an [`Audited`] from both on
-//! demand.
+//! A run may send a million records. To save memory, the `send()` calls are stored only in the [`Ledger`], and the
+//! audit stores one shared outcome for consecutive calls to a partition that ended the same way. [`Records`] builds an
+//! [`Audited`] from both on demand.
 
 use super::history::{CommittedLog, Deletion, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
@@ -39,9 +41,9 @@ use std::sync::{Arc, OnceLock};
 /// The final state of every record that was sent in a run.
 #[derive(Clone, Default, Debug)]
 pub struct Audit {
-    /// One entry for each send (a record or a batch), oldest first.
+    /// The final state of each record or batch that an application sent, oldest first.
     pub records: Records,
-    /// The entries of `records` that are lost.
+    /// The entries of `records` whose records were lost.
     lost: Vec<Audited>,
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
@@ -49,30 +51,31 @@ pub struct Audit {
     pub(super) written: Written,
 }
 
-/// A list of [`Audited`] that is built when it is first used as a slice. To iterate without building the list, use
-/// [`Records::each`].
+/// The final state of every produced record, as a list of [`Audited`] that is built when it is first used as a slice.
+/// To iterate without building the list, use [`Records::each`].
 #[derive(Clone, Default, Debug)]
 pub struct Records {
     sends: SharedList<Send>,
-    /// The audit result of each send, in the order of `sends`.
+    /// The final state of the records of each `send()` call, in the order of `sends`.
     accounts: Vec<Arc<AuditResult>>,
     written_out: OnceLock<Vec<Audited>>,
 }
 
-/// The audit result of a send: the facts that the ledger does not have.
+/// What the end-of-run audit found out about a produced record: its error name, its batch, its copies and its final
+/// state.
 #[derive(PartialEq, Debug)]
 struct AuditResult {
     name: Arc<str>,
     /// The name of the error in the producer's release. Empty if the send did not fail.
     error: &'static str,
-    /// The batch that a search of the logs found, if the producer received no offset.
+    /// The batch that contains the record, found by searching the logs, if the producer received no offset.
     found: Option<BatchInfo>,
     copies: Arc<[Arc<str>]>,
     fate: Fate,
 }
 
 impl Records {
-    /// Returns the entries one by one, without storing them.
+    /// Returns the final state of each produced record, one by one, without building the whole list.
     pub fn each(&self) -> impl Iterator<Item = Audited> {
         self.sends.iter().zip(&self.accounts).map(|(send, account)| Audited::of(send, account))
     }
@@ -106,14 +109,15 @@ pub struct NeverSent {
     pub producer: NodeId,
 }
 
-/// The audit entry of one send.
+/// A record or batch that an application sent, with the result that the producer returned and its state at the end of
+/// the run.
 #[derive(Clone, Debug)]
 pub struct Audited {
-    /// The name of the send's first record.
+    /// The name of the first record that was sent.
     pub name: Arc<str>,
     /// Whether `name` is a name that the scenario gave. If false, `name` is the record's size.
     pub is_named: bool,
-    /// The number of records in the send.
+    /// The number of records that were sent together.
     pub count: u64,
     /// The number of the application's `send()` calls that this entry represents.
     pub sends: u64,
@@ -123,13 +127,13 @@ pub struct Audited {
     pub producer: NodeId,
     /// The producer's `acks` setting.
     pub acks: Acks,
-    /// The result that the application received.
+    /// The result that the producer returned to the application: an acknowledgement, an error, or none yet.
     pub told: Told,
-    /// The batch in the log that contains the send, if known.
+    /// The batch in the log that contains the sent records, if known.
     pub batch: Option<BatchInfo>,
-    /// The names of the nodes that have a copy. Consecutive records on the same nodes share one list.
+    /// The names of the nodes that have a copy of the record. Consecutive records on the same nodes share one list.
     pub copies: Arc<[Arc<str>]>,
-    /// The final state of the record.
+    /// The state of the record at the end of the run, such as kept, deleted or lost.
     pub fate: Fate,
 }
 
@@ -161,7 +165,7 @@ pub struct Told {
     error: &'static str,
 }
 
-/// Returns the name that a send's error has in the producer's release, or an empty string if the send did not fail.
+/// Returns the name, in the producer's release, of the error with which a `send()` failed. Empty if it did not fail.
 fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
     match send.outcome {
         Outcome::Open | Outcome::Acked(..) => "",
@@ -171,7 +175,7 @@ fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
 }
 
 impl Told {
-    /// Returns the outcome that the application received.
+    /// Returns whether the application's `send()` was acknowledged, failed, or has no result yet.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
     }
@@ -200,14 +204,14 @@ impl fmt::Display for Told {
     }
 }
 
-/// The final state of a record.
+/// The state of a produced record at the end of the run, such as kept, deleted or lost.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fate {
     /// The current leader has the record.
     Kept,
-    /// The acknowledged batch is gone, but the current leader has another attempt of the same send, at this offset.
+    /// The acknowledged batch is gone, but the current leader has a duplicate from a producer retry, at this offset.
     Duplicate(Offset),
-    /// Kafka gave no guarantee for the record: the send was not acknowledged, or its batch is unknown.
+    /// Kafka gave no durability guarantee for the record: it was not acknowledged, or its batch is unknown.
     NotPromised,
     /// The current leader has the batch, but an operator deleted the records below this offset.
     KeptFrom(Offset),
@@ -226,8 +230,8 @@ pub enum Fate {
     Waiting,
     /// The record was acknowledged, but the partition no longer has it.
     Lost {
-        /// The cause that allows the loss, such as `acks=1`, `unclean-election` or `power-loss`. `None` if there is
-        /// none.
+        /// The configuration or fault that makes the loss expected rather than a bug, such as `acks=1`,
+        /// `unclean-election` or `power-loss`. `None` if nothing allows the loss.
         declared: Option<&'static str>,
         /// Which broker dropped the record, when and why.
         how: String,
@@ -242,7 +246,8 @@ impl Fate {
 }
 
 impl Audit {
-    /// Audits every send. `on_disk` reads a partition's batches from a node's disk, whether or not the node is running.
+    /// Determines the final state of every record that was sent. `on_disk` reads a partition's batches from a node's
+    /// disk, whether or not the node is running.
     pub fn new(
         history: &History,
         ledger: &Ledger,
@@ -262,8 +267,8 @@ impl Audit {
             let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
             copies.clear();
             if let (Some(ghost), Some(last)) = (ghost, send.last_batch().or(found)) {
-                // Sends are roughly in log order and the replicas' logs are nearly equal, so the last index is a good
-                // hint.
+                // Records were sent roughly in log order and the replicas' logs are nearly equal, so the search for a
+                // batch starts at the index where the previous batch was found.
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(ghost, last, nodes, place, &mut disks));
             }
@@ -277,8 +282,8 @@ impl Audit {
                             .get_or_insert_with(send.partition, || count_unmatched_records(ghost, ledger));
                         fate_of_unmatched_send(send, unmatched)
                     }
-                    // A batch found by record name counts only with `acks=0`, where the producer never receives an
-                    // offset.
+                    // A batch that was found by searching the logs for the record's name is taken as the record's batch
+                    // only with `acks=0`, where the producer never receives an offset.
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let fate = fate(ghost, send, send.last_batch().or(found), nodes, &copies);
@@ -294,7 +299,8 @@ impl Audit {
                     Arc::clone(&named.1)
                 },
             };
-            // The result is nearly always equal to that of the partition's previous send, so the two share it.
+            // A record nearly always has the same `AuditResult` as the previous record of its partition, so the two
+            // share one allocation.
             match last.get(&send.partition) {
                 Some(last) if **last == account => Arc::clone(last),
                 _ => {
@@ -325,7 +331,7 @@ impl Audit {
         names_in(batch).first().map(RecordName::to_string)
     }
 
-    /// Returns the lost records, each with the cause that allows the loss, if there is one.
+    /// Returns the lost records, each with the setting or fault that allows the loss (such as `acks=1`), if any.
     pub fn lost(&self) -> impl Iterator<Item = (&Audited, Option<&'static str>)> {
         self.lost.iter().filter_map(|record| match record.fate {
             Fate::Lost { declared, .. } => Some((record, declared)),
@@ -359,7 +365,8 @@ impl Disks<'_> {
         log[from..].iter().take_while(|held| held.base_offset == batch.base_offset).any(|held| held == batch)
     }
 
-    /// Adjusts the `fate` of a transactional record that the leader has, according to how its transaction ended.
+    /// Adjusts the final state (`fate`) of a transactional record that the leader has, according to how its transaction
+    /// ended.
     fn in_transaction(&mut self, ghost: &CommittedLog, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
@@ -376,7 +383,7 @@ impl Disks<'_> {
             log.iter().filter_map(named).collect()
         });
         match decided.get(&batch.base_offset) {
-            // The broker treated the send as a duplicate of a delayed batch, and did not append it.
+            // The broker treated the record's batch as a duplicate of a delayed batch, and did not append it.
             Some((_, names)) if send.is_named() && !names.contains(&send.record) => {
                 Fate::Lost { declared: None, how: "a different record is at its offset".to_owned() }
             }
@@ -387,9 +394,9 @@ impl Disks<'_> {
         }
     }
 
-    /// Searches the logs for a send whose producer received no offset. Prefers the current leader's batch.
+    /// Searches the replicas' logs for a record whose producer received no offset. Prefers the current leader's batch.
     fn find(&mut self, ghost: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
-        // Unnamed records cannot be told apart, so they are only counted.
+        // Records without a name cannot be identified in a log, so the audit only counts them.
         if send.batch.is_some() || !send.is_named() {
             return None;
         }
@@ -468,8 +475,8 @@ fn count_unmatched_records(ghost: &CommittedLog, ledger: &Ledger) -> (u64, bool)
     }
 }
 
-/// Returns the fate of an `acks=0` send that no leader is known to have appended. `unmatched` is the number of records
-/// in the log that could belong to such sends, because the leader rewrote their bytes.
+/// Returns the final state of an `acks=0` record that no leader is known to have appended. `unmatched` is the number of
+/// records in the log that could be such records, but cannot be identified because the leader rewrote their bytes.
 fn fate_of_unmatched_send(send: &Send, (unmatched, are_kept): &mut (u64, bool)) -> Fate {
     if !send.is_named()
         && let Some(left) = unmatched.checked_sub(send.count as u64)
@@ -531,7 +538,7 @@ fn fate(
             .rev()
             .find(|(old, _)| old.batch == batch)
             .and_then(|(_, declared)| *declared)
-            // No leader has been elected without the batch yet.
+            // The batch is not in `CommittedLog::lost` yet if no replica that lacks it has been elected leader.
             .or_else(|| ghost.excuse(&batch))
             .map(|d| d.name()),
     };

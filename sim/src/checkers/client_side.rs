@@ -1,16 +1,16 @@
 //! The anomalies that clients alone can observe, found in what the applications sent, received and read. They are the
 //! anomalies of Jepsen's Kafka tests, and have the same names.
 //!
-//! Broker state is not used and there are no exceptions. For example, a position that `auto.offset.reset` has moved
-//! looks like skipped records, because `poll` does not report the reset. These results may therefore differ from the
-//! property checkers', and the report says why ([`Anomaly::because`]).
+//! Broker state is not used, and an anomaly is reported even if it has a valid reason. For example, a position that
+//! `auto.offset.reset` has moved looks like skipped records, because `poll` does not report the reset. These results
+//! may therefore differ from the property checkers', and the report says why ([`Anomaly::because`]).
 //!
 //! A record is identified by its batch, and a batch by its CRC, which covers everything except offset and leader epoch.
 //! A batch that is written twice is a duplicate.
 //!
 //! Records of transactions that were not committed do not count as missing.
 //!
-//! Left out: duplicates to which the producer gave new sequence numbers.
+//! Not detected: duplicates to which the producer gave new sequence numbers.
 
 use super::history::{History, find};
 use super::ledger::{Outcome, Send};
@@ -22,7 +22,7 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A kind of anomaly.
+/// A kind of anomaly that Kafka clients can observe, as classified by Jepsen's Kafka tests.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
     /// A record was acknowledged and a consumer has read past its offset, but no consumer received it.
@@ -55,7 +55,8 @@ impl Kind {
         }
     }
 
-    /// Returns the properties that correspond to the anomaly, and its explanation if none of them is violated.
+    /// Returns the checked properties that correspond to this anomaly, and the explanation to print if the anomaly
+    /// occurs although none of them is violated.
     fn properties_and_reason(self) -> (&'static [&'static str], &'static str) {
         match self {
             Kind::LostWrite => (
@@ -97,12 +98,12 @@ pub struct Anomaly {
     pub kind: Kind,
     /// The names or offsets of the affected records.
     pub about: Vec<String>,
-    /// The number of entries in `about` that a loss of records has caused.
+    /// The number of affected records (entries of `about`) for which data loss caused the anomaly.
     pub by_loss: usize,
 }
 
 impl Anomaly {
-    /// Returns why the anomaly is not a violation, or `None` if a corresponding property is violated.
+    /// Returns why this anomaly is expected behaviour, or `None` if a checker has reported a corresponding violation.
     pub fn because(&self, violations: &[Violation]) -> Option<&'static str> {
         let (properties, why) = self.kind.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
@@ -163,7 +164,8 @@ impl ClientSide {
         }
     }
 
-    /// Checks a delivery to a consumer. `differs` is an offset at which an earlier read returned a different record.
+    /// Checks a consumer's poll or other result for anomalies. `differs` is an offset at which an earlier read returned
+    /// a different record.
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, differs: Option<Offset>) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
@@ -195,7 +197,8 @@ impl ClientSide {
     }
 }
 
-/// The anomalies of one kind, by send, partition and offset. Each has a label and whether a loss caused it.
+/// The anomalies of one kind, by `SendId`, partition and offset. Each has a label for the report, and a flag that says
+/// whether data loss caused it.
 type Found = BTreeMap<(Option<SendId>, TopicPartition, Offset), (String, bool)>;
 
 /// Returns the anomalies that the clients have observed by the end of a run.
@@ -207,7 +210,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let mut tell = |kind, (partition, offset): (TopicPartition, Offset), send: Option<&Send>, by_loss| {
         let name = match send {
             Some(send) if send.is_named() || is_only_one => send.called_at(offset),
-            // The offset alone would be ambiguous, because there are several partitions.
+            // The label includes the partition, because an offset alone is ambiguous when there are several partitions.
             Some(_) => format!("{partition} #{offset}"),
             None => format!("{partition} offset {offset}"),
         };
@@ -227,7 +230,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
         for (crc, offsets) in by_crc.iter().filter(|(_, offsets)| offsets.len() > 1) {
             let sends = offsets.iter().filter_map(|offset| ledger.sent_as(*partition, (*offset, *crc)));
             let sends: Vec<&Send> = sends.collect();
-            // Two different sends with the same bytes are not a duplicate.
+            // Identical batches from two different `send()` calls are not duplicates of each other.
             if sends.windows(2).all(|pair| pair[0].id == pair[1].id) {
                 tell(Kind::Duplicate, (*partition, offsets[1]), sends.first().copied(), false);
             }
@@ -304,7 +307,8 @@ impl LostBatches<'_> {
     }
 }
 
-/// Returns whether a consumer has received a send's batch. A send whose batch is unknown counts as received.
+/// Returns whether a consumer has received the batch of a sent record. A record whose batch is unknown counts as
+/// received.
 fn is_read(send: &Send, read: &BTreeMap<u32, Vec<Offset>>) -> bool {
     send.batch.is_none_or(|batch| read.contains_key(&batch.crc))
 }

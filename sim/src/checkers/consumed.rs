@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The totals of all consumers in a run.
 #[derive(Clone, Default, Debug)]
 pub struct Consumed {
-    /// The number of records that `poll` returned, including repeats.
+    /// The number of records that `poll` returned. A record that was returned several times is counted each time.
     pub records: u64,
     /// The offsets that `poll` returned, by partition and leader epoch.
     read: Arc<BTreeMap<(TopicPartition, LeaderEpoch), Read>>,
@@ -50,7 +50,8 @@ impl Consumed {
         });
     }
 
-    /// Counts a delivery from a deleted topic separately from the records of the new topic with the same name.
+    /// Counts the records that a consumer received from a deleted topic separately from those of the new topic with the
+    /// same name.
     pub(super) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let of_current_topics = std::mem::take(&mut self.read);
         self.on_delivery(node, delivery, nodes);
@@ -108,7 +109,7 @@ impl Consumed {
     }
 }
 
-/// The unit for which repeated reads are counted: a group, or a consumer without a group.
+/// The reader for which records that are read twice are counted: a group, or a consumer without a group.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reader {
     Group(Arc<str>),

@@ -18,12 +18,12 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
-/// The effects of topic deletion in the last event.
+/// The partitions that the last simulation event deleted, and the client results in it that came from a deleted topic.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Deletions {
     /// The partitions that were deleted in the event.
     pub partitions: Vec<TopicPartition>,
-    /// The indexes of the event's deliveries that came from a deleted topic.
+    /// The indexes of the results that clients received in this event (`Delivery`) that came from a deleted topic.
     pub deliveries: Vec<usize>,
 }
 
@@ -47,7 +47,7 @@ impl Checks {
         }
     }
 
-    /// Handles a delivery if it comes from a deleted topic. Returns whether it did.
+    /// Handles a result that a client received (`Delivery`) if it comes from a deleted topic. Returns whether it does.
     pub(super) fn take_if_of_deleted_topic(
         &mut self,
         (node, delivery): (NodeId, &Delivery),
@@ -83,8 +83,8 @@ impl Checks {
     }
 }
 
-/// Returns whether a group runs a `transform` whose output topic is deleted and not created again. Such an application
-/// blocks in `send()`.
+/// Returns whether a group runs a consume-transform-produce application (`transform`) whose output topic is deleted and
+/// not created again. Such an application blocks in `send()`.
 pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &Context<'_>) -> bool {
     let transactions = &context.ledger.transactions;
     let is_deleted = |to: Topic| history.is_being_deleted(to, context.nodes);
@@ -96,7 +96,7 @@ pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &
         })
 }
 
-/// Returns the partition whose log a delivery refers to, if any.
+/// Returns the partition that a client's result (such as a poll or an acknowledgement) refers to, if any.
 #[inline]
 pub(super) fn partition_of(delivery: &Delivery) -> Option<TopicPartition> {
     match delivery {
@@ -124,7 +124,7 @@ fn is_of_deleted_topic(
     match delivery {
         Delivery::Acked { send, base_offset: Some(offset), broker, .. } => {
             let Some(send) = ledger.get(*send) else { return false };
-            // The sends that share a batch are acknowledged together.
+            // Records from several `send()` calls that share a batch are acknowledged together.
             let shares_batch = |other: &Send| {
                 other.producer == send.producer
                     && matches!(other.outcome, Outcome::Acked(told, _) if told == at)

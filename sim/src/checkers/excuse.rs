@@ -13,16 +13,16 @@ use super::history::History;
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 
-/// A partition that makes no progress for a valid reason.
+/// A partition that is unavailable although Kafka behaves correctly, for example because its whole ISR is down.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Excuse {
-    /// The partition that makes no progress.
+    /// The unavailable partition.
     pub partition: TopicPartition,
-    /// The reason, as text for a report.
+    /// Why the partition is unavailable, as text for a report.
     pub why: String,
 }
 
-/// Returns every partition that currently has a valid reason to make no progress.
+/// Returns every partition that is currently unavailable for a valid reason, such as its whole ISR being down.
 pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
     let of = |partition| {
         let why = excuse(history.get(partition)?, nodes)?;
@@ -46,7 +46,7 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
     }
 }
 
-/// Returns the valid reason for which a partition makes no progress, if it has one.
+/// Returns why a partition is unavailable, if its topic is being deleted or it has no replica that may be elected.
 pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
     if ghost.deletion == Deletion::Begun {

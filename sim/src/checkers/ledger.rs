@@ -1,12 +1,14 @@
-//! The ledger: every send of every producer, the result that its application received, and its batch in the log.
+//! The record of what producers sent ([`Ledger`]): every `send()` call, the result that the application received, and
+//! the batch in the log.
 //!
-//! A run has one ledger. Checkers, conditions, stories and metrics all look up sends in it, so it is maintained even
-//! when no property is checked. In that case it holds only what the applications know.
+//! A run has one `Ledger`. Checkers, scenario conditions, the printed story of the run and metrics all look up sent
+//! records in it, so it is maintained even when no property is checked. In that case it holds only what the
+//! applications know.
 //!
-//! A send is matched with a batch when the producer receives the offset: it is the batch at that offset in the
-//! responding broker's log. In message formats before v2, where each record is a separate entry, the send also gets the
-//! following entries with the same timestamp, one for each of its records. With `acks=0` the producer receives no
-//! offset, and the batch is matched by its CRC (`unanswered.rs`).
+//! A `send()` call is matched with a batch when the producer receives the offset: it is the batch at that offset in the
+//! responding broker's log. In message formats before v2, where each record is a separate log entry, the call is also
+//! matched with the following entries with the same timestamp, one for each of its records. With `acks=0` the producer
+//! receives no offset, and the batch is matched by its CRC (`unanswered.rs`).
 
 mod deprecated;
 
@@ -32,41 +34,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// The result that an application received for a send.
+/// The result that an application received for a call of the producer's `send()`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// The send has no result yet.
+    /// The `send()` call has neither been acknowledged nor failed yet.
     Open,
-    /// The send was acknowledged at this time, with this offset (`None` with `acks=0`).
+    /// The record was acknowledged at this time, with this offset (`None` with `acks=0`).
     Acked(Time, Option<Offset>),
-    /// The send failed at this time with this error. The flag says whether it may have been written anyway.
+    /// The `send()` call failed at this time with this error. The flag says whether the record may have been written
+    /// anyway.
     Failed(Time, ClientError, bool),
 }
 
-/// One send. A run may have very many, so the fields that sends have in common are in a shared [`Order`], reached by
-/// `Deref`.
+/// A record, or several records, that an application has passed to its producer. A run may have very many of these
+/// values, so the fields that they have in common are in a shared [`Order`], reached by `Deref`.
 #[derive(Clone, Debug)]
 pub struct Send {
-    /// The id by which the application refers to the send.
+    /// The id by which the application refers to this `send()` call.
     pub id: SendId,
     /// The target partition. Its number is unknown until the producer reports which partition it chose.
     pub partition: TopicPartition,
     /// The time at which the application sent the records.
     pub at: Time,
-    /// The result that the application received.
+    /// The result that the producer returned to the application: an acknowledgement, an error, or none yet.
     pub outcome: Outcome,
-    /// The send's batch in the log (its first entry in formats before v2), once that is known.
+    /// The batch in the log that contains the records (their first entry in message formats before v2), once that is
+    /// known.
     pub batch: Option<BatchInfo>,
     #[expect(clippy::box_collection, reason = "nearly always `None`, which then takes only one word")]
     rest: Option<Box<Vec<BatchInfo>>>,
-    /// Whether the topic that acknowledged the send has been deleted.
+    /// Whether the topic in which the records were acknowledged has since been deleted.
     pub is_deleted: bool,
-    /// Whether the producer's process ended before the send had a result.
+    /// Whether the producer's process ended before this `send()` call was acknowledged or failed.
     pub is_orphan: bool,
     order: Arc<Order>,
 }
 
-/// The parameters of a send. All sends of a workload have the same parameters and share one value.
+/// The parameters of a `send()` call. All calls of one workload have the same parameters and share one value.
 #[derive(PartialEq, Debug)]
 pub struct Order {
     /// The producer that sends the records.
@@ -82,7 +86,8 @@ pub struct Order {
     pub acks: Acks,
 }
 
-/// The number of recent sends that are searched for an equal `Order` to share: about one for each producer.
+/// The number of recent `send()` calls that are searched for equal parameters (an `Order`) to share: about one for each
+/// producer.
 const LOOKBACK: usize = 8;
 
 impl Deref for Send {
@@ -94,7 +99,7 @@ impl Deref for Send {
 }
 
 impl Send {
-    /// Returns the name of the send's first record.
+    /// Returns the name of the first record that was sent.
     pub fn name(&self) -> Arc<str> {
         self.record.text()
     }
@@ -104,33 +109,35 @@ impl Send {
         self.order.sends as u64
     }
 
-    /// Returns the log entries after the first, if the send was stored as several entries.
+    /// Returns the log entries after the first, if the sent records were stored as several entries.
     pub fn rest(&self) -> &[BatchInfo] {
         self.rest.as_deref().map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the send's batch, or its last entry. A log that has the last entry has all of them.
+    /// Returns the batch of the sent records, or their last log entry if there are several. A log that has the last
+    /// entry has all of them.
     #[inline]
     pub fn last_batch(&self) -> Option<BatchInfo> {
         self.rest().last().copied().or(self.batch)
     }
 
-    /// Returns whether `batch` is the send's batch or one of its entries.
+    /// Returns whether `batch` is the batch, or one of the log entries, in which the sent records were stored.
     pub fn became(&self, batch: &BatchInfo) -> bool {
         self.batch.iter().chain(self.rest()).any(|own| own == batch)
     }
 
-    /// Returns the send's name, or `#offset` if it has no name.
+    /// Returns the name of the first sent record, or `#offset` if it has no name.
     pub fn called_at(&self, offset: Offset) -> String {
         if self.is_named() { self.name().to_string() } else { format!("#{offset}") }
     }
 
-    /// Returns whether the send's first record has a name.
+    /// Returns whether the first sent record has a name.
     pub fn is_named(&self) -> bool {
         self.record.is_named()
     }
 
-    /// Returns how long the application waited for the result, or has waited until `now` if there is none yet.
+    /// Returns how long the application waited for the result of `send()`, or has waited until `now` if there is none
+    /// yet.
     pub fn waited(&self, now: Time) -> Micros {
         match self.outcome {
             Outcome::Open => now.since(self.at),
@@ -139,14 +146,14 @@ impl Send {
     }
 }
 
-/// A cache for the names of consecutive sends: unnamed records of the same size share one string.
+/// A cache for the display names of consecutively sent records: unnamed records of the same size share one string.
 #[derive(Default)]
 pub(super) struct Names {
     sized: Option<(usize, Arc<str>)>,
 }
 
 impl Names {
-    /// Returns the name of a send.
+    /// Returns the display name of the first record of a `send()` call.
     pub(super) fn of(&mut self, send: &Send) -> Arc<str> {
         match (&send.record, &self.sized) {
             (RecordName::Bytes(size), Some((known, name))) if size == known => Arc::clone(name),
@@ -156,29 +163,30 @@ impl Names {
     }
 }
 
-/// All sends of a run, ordered by send id.
+/// The record of all `send()` calls of all producers in a run and of their results, ordered by `SendId`.
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
     sends: SharedList<Send>,
-    /// The sends that have no result yet.
+    /// The `send()` calls that have neither been acknowledged nor failed yet.
     open: Arc<BTreeSet<SendId>>,
-    /// The longest wait for a result in each partition, among completed sends. A send that failed before its partition
-    /// was chosen counts for the topic.
+    /// For each partition, the longest time that a completed `send()` call took to be acknowledged or fail. A call that
+    /// failed before its partition was chosen counts for the topic.
     longest: Arc<BTreeMap<TopicPartition, Micros>>,
-    /// The number of sends for each topic and first record name.
+    /// The number of `send()` calls, by topic and by the name of their first record.
     alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
-    /// The `acks=0` sends that were still in flight when the run ended.
+    /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
     under_way: BTreeSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches unchanged, so that the batches can be found by CRC.
     keeps_bytes: BTreeSet<TopicPartition>,
-    /// The acknowledged sends of each partition, by the offset and CRC of their batch.
+    /// The acknowledged `send()` calls of each partition, by the offset and CRC of their batch.
     by_batch: PartitionMap<SharedList<(Offset, u32, SendId)>>,
     producers: Arc<BTreeMap<NodeId, ProducerTerms>>,
-    /// The transactions of the run, and the sends that belong to each.
+    /// The transactions of the run, and the `send()` calls that belong to each.
     pub transactions: Transactions,
-    /// Whether the scenario names `exactly-once-append`, so that it is checked for every producer.
+    /// Whether the scenario enables the property `exactly-once-append` explicitly, so that it is checked for every
+    /// producer.
     pub(super) once_for_all: bool,
 }
 
@@ -219,7 +227,7 @@ impl Ledger {
         self.enter(producer, handed, 1, at);
     }
 
-    /// Records that a producer has merged `count` single-record sends into one.
+    /// Records that a producer has merged `count` `send()` calls of one record each, which are tracked as one entry.
     pub(crate) fn on_taken(
         &mut self,
         producer: NodeId,
@@ -252,8 +260,8 @@ impl Ledger {
         };
         Arc::make_mut(&mut self.open).insert(send);
         *Arc::make_mut(&mut self.alike).entry((partition.topic, record.clone())).or_default() += sends as u32;
-        // Send ids increase, but a busy producer may process its command after another producer has processed a later
-        // one.
+        // `SendId`s are issued in increasing order, but may arrive here out of order: a busy producer may process its
+        // `send()` call after another producer has processed a later one.
         match self.sends.last() {
             Some(last) if last.id >= entry.id => {
                 let place = self.sends.partition_point(|known| known.id < entry.id);
@@ -276,7 +284,7 @@ impl Ledger {
                     let seen = ghost.replica_of(*broker)?;
                     let there = holding(&seen.batches, offset).copied();
                     // For an idempotent producer, a leader also acknowledges a batch that the previous leader appended.
-                    // If several sends share a batch, the ledger maps the batch to the first of them.
+                    // If several `send()` calls share a batch, the batch is mapped to the first of them.
                     let shares =
                         |other: &Send| self.get(*send).is_some_and(|own| own.producer == other.producer);
                     let is_free = |batch: &BatchInfo| {
@@ -288,9 +296,9 @@ impl Ledger {
                     if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
                         return Some(batch);
                     }
-                    // The response may be delayed, and the broker may have truncated the record and become a follower
-                    // since. Or the broker treats a record that it has truncated as a duplicate, and a different send
-                    // is at that offset.
+                    // The batch at the acknowledged offset may not contain this record. The response may be delayed,
+                    // and the broker may have truncated the record and become a follower since. Or the broker treats a
+                    // record that it has truncated as a duplicate, and a different record is at that offset.
                     let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
                     let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch))
@@ -316,12 +324,12 @@ impl Ledger {
         }
     }
 
-    /// Records the result that an application has received for a send.
+    /// Records the result that an application has received for a `send()` call.
     fn record_outcome(&mut self, send: SendId, partition: TopicPartition, outcome: Outcome) {
         let Some(entry) = self.get_mut(send) else { return };
         entry.partition = partition;
         entry.outcome = outcome;
-        // Failed sends count towards the longest wait too.
+        // Failed `send()` calls also count towards the partition's longest wait for a result.
         let waited = entry.waited(Time::ZERO);
         let longest = Arc::make_mut(&mut self.longest).entry(partition).or_default();
         *longest = waited.max(*longest);
@@ -333,9 +341,9 @@ impl Ledger {
         self.unanswered.on_request(request);
     }
 
-    /// Records that a producer has reported a send as complete without an offset, as it does with `acks=0`.
+    /// Records that a producer has reported a `send()` call as complete without an offset, as it does with `acks=0`.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
-        // A duplicate may also be acknowledged without an offset (rule `forgotten-batch`).
+        // In some releases a duplicate batch is also acknowledged without an offset (rule `forgotten-batch`).
         if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
             return;
         }
@@ -349,7 +357,7 @@ impl Ledger {
         self.unanswered.waits(partition)
     }
 
-    /// Matches the batches that a leader has appended with the pending `acks=0` sends.
+    /// Matches the batches that a leader has appended with the `send()` calls with `acks=0` that have no batch yet.
     pub(super) fn on_append<'a>(
         &mut self,
         partition: TopicPartition,
@@ -359,7 +367,7 @@ impl Ledger {
             for (index, send) in self.unanswered.appended(partition, batch.crc).into_iter().enumerate() {
                 let Some(entry) = self.get_mut(send) else { continue };
                 match entry.batch {
-                    // The send may have been in flight while an earlier topic with this name was deleted.
+                    // The record may have been in flight while an earlier topic with this name was deleted.
                     None => (entry.batch, entry.is_deleted) = (Some(*batch), false),
                     Some(_) => entry.rest.get_or_insert_default().push(*batch),
                 }
@@ -371,19 +379,20 @@ impl Ledger {
         }
     }
 
-    /// Records that a batch belongs to this send.
+    /// Records that a batch in the log contains the records of this `send()` call.
     fn became(&mut self, partition: TopicPartition, batch: &BatchInfo, send: SendId) {
         let known = self.by_batch.get_or_insert_with(partition, SharedList::default);
         let key = (batch.base_offset, batch.crc);
         let place = known.partition_point(|(offset, crc, _)| (*offset, *crc) < key);
         match known.get(place) {
-            // If several sends share a batch, keep the first.
+            // If several `send()` calls share a batch, the batch stays mapped to the first.
             Some((offset, crc, _)) if (*offset, *crc) == key => {}
             _ => known.insert(place, (key.0, key.1, send)),
         }
     }
 
-    /// Records that a request is still in flight at the end of the run, so the outcome of its sends is unknown.
+    /// Records that a produce request is still in flight at the end of the run, so the outcome of its records is
+    /// unknown.
     pub(crate) fn is_under_way(&mut self, request: &ProduceRequest) {
         self.under_way.extend(self.unanswered.take_under_way(request));
     }
@@ -398,13 +407,13 @@ impl Ledger {
         self.keeps_bytes.contains(&partition)
     }
 
-    /// Returns whether an `acks=0` send was never appended by a leader and is not in flight either.
+    /// Returns whether a record sent with `acks=0` was never appended by a leader and is not in flight either.
     pub(super) fn was_never_appended(&self, send: &Send) -> bool {
         let is_done = send.acks == Acks::None && matches!(send.outcome, Outcome::Acked(_, None));
         is_done && send.batch.is_none() && !self.under_way.contains(&send.id)
     }
 
-    /// Marks the pending sends of a producer whose process has ended as orphans.
+    /// Marks the pending `send()` calls of a producer whose process has ended: they will never get a result.
     pub(super) fn on_end(&mut self, producer: NodeId) {
         if !self.producers.contains_key(&producer) {
             return;
@@ -417,7 +426,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the log entries of a send after its first, in message formats before v2.
+    /// Returns the log entries of a `send()` call's second and later records, in message formats before v2.
     fn entries_after(
         &self,
         send: SendId,
@@ -426,7 +435,7 @@ impl Ledger {
         history: &History,
     ) -> Vec<BatchInfo> {
         let Some(entry) = self.get(send).filter(|entry| entry.count > 1) else { return Vec::new() };
-        // A batch of several records holds the whole send, or as much of it as fits.
+        // A batch of several records holds all records of the `send()` call, or as many of them as fit.
         if first.last_offset > first.base_offset || first.epoch != LeaderEpoch::NONE {
             return Vec::new();
         }
@@ -437,7 +446,7 @@ impl Ledger {
         log.iter_from(after).take(entry.count - 1).take_while(same).copied().collect()
     }
 
-    /// Marks the acknowledged sends of a partition as deleted, after an operator has deleted its topic.
+    /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
@@ -464,7 +473,7 @@ impl Ledger {
     }
 
     fn index(&self, send: SendId) -> Option<usize> {
-        // Send ids are consecutive, so unless some are missing from the ledger, the id gives the index.
+        // `SendId`s are consecutive, so unless some are missing from the list, the id gives the index in the list.
         let is_it = |index: &usize| self.sends.get(*index).is_some_and(|entry| entry.id == send);
         let near = send.0.checked_sub(self.sends.get(0)?.id.0)? as usize;
         if let Some(index) = Some(near).filter(is_it) {
@@ -479,12 +488,12 @@ impl Ledger {
         self.sends.get_mut(index)
     }
 
-    /// Returns the send with this id.
+    /// Returns the `send()` call with this id.
     pub fn get(&self, send: SendId) -> Option<&Send> {
         self.sends.get(self.index(send)?)
     }
 
-    /// Returns the name of a send's first record, if it has one.
+    /// Returns the name of the first record of a `send()` call, if that record has a name.
     pub fn own_name(&self, send: SendId) -> Option<Arc<str>> {
         match &self.get(send)?.record {
             RecordName::Own(name) => Some(Arc::clone(name)),
@@ -492,35 +501,36 @@ impl Ledger {
         }
     }
 
-    /// Returns the number of sends.
+    /// Returns the number of recorded `send()` calls. Calls that a producer has merged count as one.
     pub fn count(&self) -> usize {
         self.sends.len()
     }
 
-    /// Returns whether another send to the same topic may have the same bytes, because its first record has the same
-    /// name.
+    /// Returns whether another `send()` call to the same topic may have produced the same bytes, because its first
+    /// record has the same name.
     pub fn is_sent_alike(&self, send: SendId) -> bool {
         self.get(send).is_none_or(|entry| self.times_sent(entry.partition.topic, &entry.record) > 1)
     }
 
-    /// Returns the number of sends to a topic whose first record has this name.
+    /// Returns the number of `send()` calls to a topic whose first record has this name.
     pub fn times_sent(&self, topic: Topic, record: &RecordName) -> u32 {
         self.alike.get(&(topic, record.clone())).copied().unwrap_or_default()
     }
 
-    /// Returns the sends that have no result yet, oldest first.
+    /// Returns the `send()` calls that have neither been acknowledged nor failed yet, oldest first.
     pub fn open(&self) -> impl Iterator<Item = &Send> {
         self.open.iter().filter_map(|send| self.get(*send))
     }
 
-    /// Returns the longest wait for the result of a send to this partition, including sends that still wait at `now`.
+    /// Returns the longest wait for the result of a `send()` call to this partition, including calls that still wait at
+    /// `now`.
     pub fn longest_wait(&self, partition: TopicPartition, now: Time) -> Micros {
         let told = self.longest.get(&partition).copied().unwrap_or_default();
         let open = self.open().filter(|send| send.partition == partition);
         open.map(|send| send.waited(now)).fold(told, Micros::max)
     }
 
-    /// Returns the longest wait for the result of any send, and that send's partition.
+    /// Returns the longest wait for the result of any `send()` call, and that call's partition.
     pub fn longest_wait_of_all(&self, now: Time) -> Option<(TopicPartition, Micros)> {
         let mut waits = BTreeMap::clone(&self.longest);
         for send in self.open() {
@@ -530,12 +540,12 @@ impl Ledger {
         waits.into_iter().rev().max_by_key(|(_, waited)| *waited)
     }
 
-    /// Returns a copy-on-write snapshot of all sends, oldest first.
+    /// Returns a copy-on-write snapshot of all recorded `send()` calls, oldest first.
     pub(super) fn all_sends(&self) -> SharedList<Send> {
         self.sends.clone()
     }
 
-    /// Returns all sends, oldest first.
+    /// Returns all recorded `send()` calls, oldest first.
     pub fn sends(&self) -> impl Iterator<Item = &Send> {
         self.sends.iter()
     }
@@ -554,12 +564,12 @@ impl Ledger {
         self.producers.get(&producer).is_some_and(|terms| terms.keeps_order)
     }
 
-    /// Returns the send that a batch belongs to, if that is known.
+    /// Returns the `send()` call that produced a batch in the log, if that is known.
     pub fn send_of(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<&Send> {
         self.sent_as(partition, (batch.base_offset, batch.crc))
     }
 
-    /// Like [`Ledger::send_of`], for a batch that is given by its base offset and CRC.
+    /// Returns the `send()` call that produced the batch with this base offset and CRC, like [`Ledger::send_of`].
     pub fn sent_as(&self, partition: TopicPartition, key: (Offset, u32)) -> Option<&Send> {
         let known = self.by_batch.get(partition)?;
         let (offset, crc, send) =

@@ -8,17 +8,17 @@
 //!
 //! A run is checked as follows:
 //!
-//! 1. After every event the kernel reports which replicas changed ([`Observed::marks`]). If none did, nothing is
-//!    checked.
+//! 1. After every event the simulation kernel reports which replicas changed ([`Observed::marks`]). If none did,
+//!    nothing is checked.
 //! 2. [`history`] compares each changed replica with its last observed state and produces a [`history::Change`]: what
 //!    was appended or truncated, and how the high watermark and the role changed. It also maintains each partition's
 //!    committed log ([`ghost`]): the records that a leader's high watermark has passed.
 //! 3. Every checker inspects the change through the node's read-only view, and pushes [`Finding`]s.
 //! 4. A finding becomes a [`Violation`] once for each property, partition and offset. The run continues.
 //!
-//! Checkers read the state of nodes, never their notes. Tests compare each checker with a recomputation from scratch
-//! ([`full`]). The [`audit`] determines the final state of every record, and [`client_side`] finds the anomalies that
-//! clients alone could observe.
+//! Checkers read the state of nodes, never the trace messages (notes) that nodes emit. Tests compare each checker with
+//! a recomputation from scratch ([`full`]). The [`audit`] determines the final state of every record, and
+//! [`client_side`] finds the anomalies that clients alone could observe.
 
 pub mod audit;
 pub mod client_side;
@@ -59,16 +59,17 @@ pub enum PropertyKind {
     Promise,
     /// A protocol invariant, checked from the release that introduced it.
     Mechanism,
-    /// A liveness condition, checked at the end of the run if the scenario names it.
+    /// A liveness condition, checked at the end of the run if the scenario enables it.
     Liveness,
 }
 
-/// The description of a property.
+/// The description of a property that the simulator checks: its name, its claim, its exceptions and the releases that
+/// have it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct PropertyInfo {
     /// The property's index in [`PROPERTIES`].
     pub number: usize,
-    /// The property's name in scenario files and stories.
+    /// The property's name in scenario files and in the printed output of a run.
     pub name: &'static str,
     /// One sentence that states the property.
     pub claim: &'static str,
@@ -76,13 +77,13 @@ pub struct PropertyInfo {
     pub broken: &'static str,
     /// The property's name in the TLA+ specifications or the Jepsen reports.
     pub also_called: &'static str,
-    /// Whether the property is a promise, a mechanism or a liveness condition.
+    /// Whether the property is a guarantee to users, a protocol invariant or a liveness condition.
     pub kind: PropertyKind,
     /// The first release in which the property is checked by default.
     pub since: Release,
     /// The KIP or KAFKA issue that introduced the guarantee.
     pub source: &'static str,
-    /// The exceptions: cases that do not count as violations.
+    /// The exceptions to the property, as text for the documentation: situations that do not count as violations.
     pub excused: &'static str,
 }
 
@@ -169,7 +170,8 @@ pub struct Finding {
     pub partition: TopicPartition,
     /// The affected offset.
     pub offset: Offset,
-    /// The lines of the report: what was guaranteed and when, what happened, and which rule caused it.
+    /// The lines of the violation's report: what was guaranteed and when, what happened, and which release-dependent
+    /// rule caused it.
     pub report: Vec<String>,
 }
 
@@ -186,11 +188,11 @@ pub struct Violation {
     pub at: Time,
     /// The event after which the violation was detected.
     pub event: EventId,
-    /// The lines of the report.
+    /// The lines of the report that explains the violation to the user.
     pub report: Vec<String>,
 }
 
-/// The state that every checker can read, and the list to which it adds findings.
+/// The state that every property checker can read, and the list to which it adds the violations that it finds.
 pub struct Context<'a> {
     /// The current virtual time.
     pub at: Time,
@@ -198,11 +200,11 @@ pub struct Context<'a> {
     pub event: EventId,
     /// All nodes of the cluster, including clients.
     pub nodes: &'a Nodes,
-    /// The record of all sends and their results.
+    /// The record of everything that producers sent, and of the results that their applications received.
     pub ledger: &'a Ledger,
     /// Whether each property is checked, indexed by `PropertyInfo::number`.
     force: &'a [bool],
-    /// The findings of this event so far.
+    /// The violations that the checkers have reported in this event so far.
     findings: &'a mut Vec<Finding>,
 }
 
@@ -212,8 +214,8 @@ impl Context<'_> {
         self.force[info.number]
     }
 
-    /// Reports a finding, if the property is checked in this run. The report is built only then, and this function is
-    /// not inlined, to keep the code that runs on every change small.
+    /// Reports a violation, if the property is checked in this run. The text of the report is built only then, and this
+    /// function is not inlined, to keep the code that runs on every change small.
     #[cold]
     #[inline(never)]
     fn find(
@@ -226,7 +228,7 @@ impl Context<'_> {
         self.find_in(info, ghost.partition, offset, report);
     }
 
-    /// Like `find`, for a partition that has no `CommittedLog`, such as the metadata log.
+    /// Reports a violation like `find` does, for a partition that has no `CommittedLog`, such as the metadata log.
     #[cold]
     #[inline(never)]
     fn find_in(
@@ -243,7 +245,7 @@ impl Context<'_> {
     }
 }
 
-/// All checkers of a run, and the ledger of sends.
+/// All property checkers of a run, and the record of what producers sent.
 #[derive(Clone)]
 pub struct Checks {
     force: Arc<[bool]>,
@@ -252,7 +254,7 @@ pub struct Checks {
     pub(crate) turned: Vec<(NodeId, TopicPartition)>,
     /// The last observed state of every replica, and the committed log of every partition.
     pub history: History,
-    /// The record of all sends and their results.
+    /// The record of everything that producers sent, and of the results that their applications received.
     pub ledger: Ledger,
     /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
     pub consumed: consumed::Consumed,
@@ -308,9 +310,9 @@ impl Default for Checks {
 }
 
 impl Checks {
-    /// Creates the checkers for a cluster. `in_force` names additional properties to check: mechanisms before their
-    /// release, and promises that the client's settings would waive. By default a mechanism is checked if every
-    /// broker's release has it.
+    /// Creates the checkers for a cluster. `in_force` names additional properties to check: protocol invariants in
+    /// releases before the one that introduced them, and guarantees that the client's settings would waive. By default
+    /// a protocol invariant is checked if every broker's release has it.
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
         let eras: Vec<&Era> =
             spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| &node.era).collect();
@@ -325,12 +327,12 @@ impl Checks {
         Checks { force: force.collect(), on: true, ledger: Ledger::new(spec, in_force), ..Checks::default() }
     }
 
-    /// Creates a `Checks` that checks no property and only maintains the ledger.
+    /// Creates a `Checks` that checks no property and only records what producers sent.
     pub fn none(spec: &WorldSpec) -> Checks {
         Checks { ledger: Ledger::new(spec, &[]), ..Checks::default() }
     }
 
-    /// Stops checking properties. The ledger still records the results that applications receive.
+    /// Stops checking properties. The results that applications receive for their `send()` calls are still recorded.
     pub fn stop(&mut self) {
         *self = Checks { ledger: std::mem::take(&mut self.ledger), ..Checks::default() };
     }
@@ -360,7 +362,7 @@ impl Checks {
         Arc::make_mut(&mut self.moved_clocks).insert(node);
     }
 
-    /// Checks what the last event changed. Returns quickly if nothing changed.
+    /// Checks the properties against what the last simulation event changed. Returns quickly if nothing changed.
     pub fn observe(&mut self, observed: Observed<'_>, nodes: &Nodes) {
         self.turned.clear();
         if !self.on {
@@ -600,7 +602,7 @@ impl Checks {
         }
     }
 
-    /// Frees memory that only the per-event checks need, before the audit of all records allocates its own.
+    /// Frees memory that only the per-event checks need, before the end-of-run audit of all records allocates its own.
     pub(crate) fn run_is_over(&mut self) {
         if self.full.is_none() {
             self.history.forget_links();
@@ -647,8 +649,8 @@ fn check_change(
     recheck_isr_members(lost_before, ghost, context);
 }
 
-/// Checks the ISR members again if the committed log has lost records, or if a replica that had lost records is
-/// complete again, so that its loss no longer excuses other replicas.
+/// Checks again that the ISR members have all committed records. That is needed if committed records were lost, or if a
+/// replica that had lost records has caught up, so that its loss no longer excuses missing records on other replicas.
 fn recheck_isr_members(lost_before: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {

@@ -2,7 +2,8 @@
 //!
 //! The clusters are small and hand-made. A replica's log is written as text (`"a0 b0 c1"`: each word is a value and its
 //! leader epoch, and its position is the offset), and the checkers get one change at a time. Tests against running
-//! clusters, with planted faults and the full recomputation, are in `sim/tests/suite/checkers.rs`.
+//! clusters, with injected bugs and a from-scratch recomputation of every property, are in
+//! `sim/tests/suite/checkers.rs`.
 
 mod clients;
 mod losses;
@@ -177,7 +178,8 @@ impl Small {
         self.found()
     }
 
-    /// Passes a delivery to the client checkers. Returns the violated properties.
+    /// Passes a result that a client has received, such as a poll or an acknowledgement, to the client checkers.
+    /// Returns the violated properties.
     fn deliver(&mut self, node: u16, delivery: &Delivery) -> Vec<&'static str> {
         let Small { nodes, history, ledger, force, findings, ends, refused, gaps, resets } = self;
         let node = NodeId(node);
@@ -274,7 +276,7 @@ fn a_healthy_partition_violates_nothing() {
 
 #[test]
 fn leader_and_candidate_completeness() {
-    // A member of the ISR lacks b, which was committed.
+    // A member of the ISR lacks the committed record b.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 1, 1).commit("a0 b0");
     assert_eq!(small.change(3, |change| change.cut = true), ["candidate-completeness"]);
     // The leader lacks the committed record b.
@@ -283,10 +285,11 @@ fn leader_and_candidate_completeness() {
         small.change(1, |change| change.role_changed = true),
         ["candidate-completeness", "leader-completeness"]
     );
-    // The loss is reported once, because the committed log then follows the leader.
+    // The lost record is reported only once, because the checkers then take the leader's log as the committed log.
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 
-    // A replica outside the ISR is not a candidate, and a leader of an older epoch is not the current leader.
+    // A replica outside the ISR cannot be elected, and a leader of an older epoch is not the current leader, so either
+    // may lack committed records.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 1, 2).commit("a0 b0");
     small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
@@ -299,10 +302,10 @@ fn leader_and_candidate_completeness() {
 
 #[test]
 fn log_matching_and_prefix_per_epoch() {
-    // Both high watermarks are above offset 1, where one replica has b and the other has c.
+    // Both high watermarks are above offset 1, where one replica has record b and the other has record c.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     assert!(small.change(1, |change| change.cut = true).contains(&"log-matching"));
-    // If the difference is below only one high watermark, no consumer can read both records.
+    // If two logs differ at an offset that is below only one of the high watermarks, no consumer can read both records.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     small.ghost().replicas[1].high_watermark = Offset(1);
     small.ghost().replicas[0].isr.clear();
@@ -334,7 +337,8 @@ fn log_matching_and_prefix_per_epoch() {
     let mut small = Small::new(["a0 b0 d2", "a0 c1 d2", "a0"], 2, 0);
     assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
     assert_eq!(small.change(2, |change| change.kept = 0), ["prefix-per-epoch"]);
-    // An offset may be reused after an allowed power loss, even if the machine has since recovered.
+    // An offset may be reused after a power loss that the settings do not protect against, even if the machine has
+    // since recovered.
     for (minimum, machines, expected) in [(1, 1, vec![]), (2, 1, vec!["prefix-per-epoch"]), (2, 2, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().min_insync_replicas = minimum;
@@ -370,7 +374,8 @@ fn weak_isr() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), [""; 0]);
-    // A replica that is leaving or has left is not compared, even if the leader does not know yet. One that stays is.
+    // The log of a replica that a reassignment removes is not compared with the leader's, even if the leader does not
+    // know of the removal yet. The log of a replica that stays assigned is compared.
     for (leaving, assigned, expected) in [
         (vec![3], vec![1, 2, 3], vec![]),
         (vec![], vec![1, 2], vec![]),
@@ -384,8 +389,8 @@ fn weak_isr() {
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected);
     }
-    // A replica that was deleted and created again is not compared with a leader of that time, but is with later
-    // leaders.
+    // The log of a replica that was deleted and created again is not compared with that of a leader elected before the
+    // deletion, only with those of later leaders.
     for (epoch, expected) in [(0, vec![]), (-1, vec!["weak-isr"])] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
         small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
@@ -458,7 +463,7 @@ fn acked_durable() {
         assert_eq!(small.deliver(4, &acked(1, 1)), expected, "{unclean:?}");
     }
 
-    // Dropping one copy of three is allowed. Dropping the last copy is a violation.
+    // Dropping one of the three copies of an acknowledged record is allowed. Dropping the last copy is a violation.
     let batch = log("a0 b0")[1];
     let drop = Drop {
         batch,
@@ -486,7 +491,7 @@ fn properties_of_reads() {
     assert_eq!(small.deliver(5, &polled(0, "a0 b0", 1)), ["read-below-high-watermark"]);
     assert_eq!(small.deliver(5, &polled(1, "a0 c1", 2)), ["offset-unique"]);
 
-    // Two sends may be acknowledged at one offset only if the second response is late and its record was truncated.
+    // Two records may be acknowledged at one offset only if the second response is late and its record was truncated.
     for cut in [false, true] {
         let mut small = Small::new(["a0 c0", "a0 c0", "a0 c0"], 0, 2).commit("a0 c0");
         small.send(1, "c");
@@ -501,7 +506,7 @@ fn properties_of_reads() {
         assert_eq!(found.contains(&"offset-unique"), !cut, "{found:?}");
     }
 
-    // A consumer has read b, and now the current leader lacks it.
+    // A consumer has read record b, and now the current leader lacks that record.
     let mut small = Small::new(["a0", "a0 b0", "a0 b0"], 1, 1).commit("a0 b0");
     small.deliver(5, &polled(0, "a0 b0", 2));
     assert!(small.change(1, |change| change.role_changed = true).contains(&"consistent-read"));
@@ -561,7 +566,8 @@ fn at_the_end_the_isr_is_full_and_the_high_watermark_has_arrived() {
     assert_eq!(small.end(), ["isr-refills"]);
     small.ghost().replicas[2].alive = false;
     assert_eq!(small.end(), [""; 0]);
-    // The whole ISR is ahead of the high watermark. That is a violation unless a member lacks the records or is down.
+    // The whole ISR has records above the high watermark. That is a violation unless a member lacks the records or is
+    // down.
     small.ghost().replicas[0].high_watermark = Offset(1);
     assert_eq!(small.end(), ["high-watermark-arrives"]);
     small.ghost().replicas[1].end = Offset(1);
@@ -586,7 +592,7 @@ fn every_property_is_listed_once_and_says_what_it_claims() {
 
 #[test]
 fn exactly_once_append() {
-    // One batch at two offsets is a violation. Three different batches are not.
+    // The same batch committed at two offsets is a violation. Three different batches are not.
     let mut small = Small::new(["a0 b0 a0", "a0 b0 a0", "a0 b0 a0"], 0, 3).commit("a0 b0 a0");
     small.ledger.once_for_all = true;
     assert_eq!(small.change(1, |change| change.committed_from = 2), ["exactly-once-append"]);
@@ -597,7 +603,7 @@ fn exactly_once_append() {
 
 #[test]
 fn logs_are_compared_as_if_batch_by_batch() {
-    // Compare with a naive pairwise comparison, on logs with gaps, truncations and replaced batches.
+    // Test the log comparison against a naive pairwise one, on logs with gaps, truncations and replaced batches.
     let batch = |number: i64, crc: u32| BatchInfo {
         base_offset: Offset(number * 2),
         last_offset: Offset(number * 2 + 1),

@@ -1,13 +1,13 @@
-//! Matches `acks=0` sends with batches in the log. Their producers receive no response, and so no offset.
+//! Matches `send()` calls with `acks=0` with batches in the log. Their producers receive no response, and so no offset.
 //!
 //! 1. When the producer writes a request to its connection, the CRC of each batch is recorded. A leader keeps the CRC.
-//! 2. The producer immediately reports the sends as complete. These sends belong to the batches that it has just sent.
-//! 3. When a leader appends a batch with that CRC, the sends are matched with it. Sends that are never matched are
-//!    lost.
+//! 2. The producer immediately reports the calls as complete. They belong to the batches that it has just sent.
+//! 3. When a leader appends a batch with that CRC, the calls are matched with it. The records of calls that are never
+//!    matched are lost.
 //!
 //! A leader rewrites the bytes if the topic uses `LogAppendTime`, or if producer and broker use different message
-//! formats. Such sends are never matched although their records are in the log. The audit then counts as many of them
-//! as written as the log has records without a known sender.
+//! formats. Such calls are never matched although their records are in the log. The end-of-run audit then counts as
+//! many of them as written as the log has records without a known sender.
 
 use kafka::command::SendId;
 use kafka::ids::TopicPartition;
@@ -20,9 +20,11 @@ use std::sync::Arc;
 /// The `acks=0` batches that were sent and have not been appended yet.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Unanswered {
-    /// The sends of each batch, by partition and CRC. The same bytes may have been sent more than once.
+    /// The `send()` calls in each pending batch, by partition and CRC. The same bytes may have been sent more than
+    /// once.
     left: Arc<PartitionMap<BTreeMap<u32, Vec<Vec<SendId>>>>>,
-    /// For each partition of the last request: the CRCs of its batches (entries before v2), and how many have a send.
+    /// For each partition of the last produce request: the CRCs of its batches (log entries before message format v2),
+    /// and how many of them are already matched with a `send()` call.
     latest: Vec<(TopicPartition, Vec<u32>, usize)>,
 }
 
@@ -35,10 +37,11 @@ impl Unanswered {
         self.latest = request.partitions.iter().map(crcs).collect();
     }
 
-    /// Assigns a send of `records` records, which the producer has reported as complete, to the last request.
+    /// Matches a `send()` call of `records` records, which the producer has reported as complete, with the last
+    /// `acks=0` request.
     pub fn is_done(&mut self, send: SendId, partition: TopicPartition, records: usize) {
         let Some((_, crcs, taken)) = self.latest.iter_mut().find(|(of, ..)| *of == partition) else { return };
-        // Several sends share a batch. Before v2, each record is a separate entry.
+        // Several `send()` calls share a batch. Before message format v2, each record is a separate log entry.
         let (from, to) = match crcs.len() {
             1 => (0, 1),
             many => (*taken, (*taken + records).min(many)),
@@ -54,8 +57,8 @@ impl Unanswered {
         *taken += if crcs.len() == 1 { 1 } else { records };
     }
 
-    /// Removes and returns the sends of a request that is still in flight when the run ends. Among batches with the
-    /// same bytes, it takes the one that was sent last.
+    /// Removes and returns the `send()` calls of a produce request that is still in flight when the run ends. Among
+    /// batches with the same bytes, takes the one that was sent last.
     pub fn take_under_way(&mut self, request: &ProduceRequest) -> Vec<SendId> {
         let mut taken = Vec::new();
         for (partition, set) in &request.partitions {
@@ -73,7 +76,8 @@ impl Unanswered {
         !self.left.is_empty() && self.left.get(partition).is_some_and(|left| !left.is_empty())
     }
 
-    /// Removes and returns the sends of a batch that a leader has appended. Empty if no pending batch has this CRC.
+    /// Removes and returns the `send()` calls in a batch that a leader has appended. Empty if no pending batch has this
+    /// CRC.
     pub fn appended(&mut self, partition: TopicPartition, crc: u32) -> Vec<SendId> {
         if !self.waits(partition) {
             return Vec::new();

@@ -1,11 +1,12 @@
-//! Client and broker metrics under Kafka's own names, and totals for the whole story.
+//! Client and broker metrics under Kafka's own names, and totals for the whole run.
 //!
-//! 1. If metrics are enabled, the kernel reports to [`Metrics`] the same facts that it reports to the recorder.
+//! 1. If metrics are enabled, the simulation kernel reports to [`Metrics`] the same events (`Fact`: requests,
+//!    responses, process starts and so on) that it reports to the trace recorder.
 //! 2. Metrics belong to a process and are lost when it exits, as with JMX. A restarted process counts from zero.
 //! 3. Gauges are read from the cluster on demand ([`Metrics::of`]).
 //!
 //! Client rates and averages cover the last two sample windows ([`sampled`]). `-total` metrics count from the start of
-//! the process. So do broker meters, whose names include the attribute: `IsrShrinksPerSec.Count`, `.MeanRate`.
+//! the process. So do broker meters, whose names include the JMX attribute: `IsrShrinksPerSec.Count`, `.MeanRate`.
 
 pub mod quorum;
 pub mod report;
@@ -66,10 +67,11 @@ pub const OF_CONSUMERS: &[&str] = &[
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
-    // Kafka has this metric per partition. Here it is the maximum over the partitions that the broker leads.
+    // Kafka reports `LastStableOffsetLag` per partition. Here it is the maximum over the partitions that the broker
+    // leads.
     "LastStableOffsetLag",
-    // Not a Kafka metric. It counts what `kafka-transactions.sh describe-producers` shows for the partitions that the
-    // broker leads.
+    // `OpenTransactions` is not a Kafka metric. It counts the open transactions that `kafka-transactions.sh
+    // describe-producers` shows for the partitions that the broker leads.
     "OpenTransactions",
     "IsrShrinksPerSec.Count",
     "IsrShrinksPerSec.MeanRate",
@@ -86,7 +88,7 @@ pub const OF_BROKERS: &[&str] = &[
     "NumOffsets",
 ];
 
-/// The metrics that a process of this kind has, by name.
+/// Returns the names of the metrics that a process of this kind has.
 pub fn names_of(process: &Process) -> Vec<&'static str> {
     match process {
         Process::Producer(_) => OF_PRODUCERS.to_vec(),
@@ -151,18 +153,18 @@ impl Sensor {
     }
 }
 
-/// The measurements of one process.
+/// The measurements from which one process's metrics are computed.
 #[derive(Clone, Default, Debug)]
 struct Sensors {
     started: Time,
     /// In-flight requests whose latency is measured: destination, API and send time.
     in_flight: Vec<(NodeId, ApiKey, Time)>,
-    /// Records sent or consumed, and their bytes.
+    /// The number of records that the client has sent or consumed. The next field counts their bytes.
     records: Sensor,
     bytes: Sensor,
     errors: Sensor,
     retries: Sensor,
-    /// Request latency in microseconds, which are the thousandths of the reported milliseconds.
+    /// Request latency in microseconds. The metric is reported in milliseconds, with three decimals.
     latency: Sampled,
     lag: Sampled,
     /// The number of records in each produce request. The next two fields hold each batch's size in bytes, and its
@@ -179,7 +181,7 @@ struct Sensors {
 }
 
 impl Sensors {
-    /// `SenderMetrics.updateProduceRequestMetrics`.
+    /// Records the metrics of a produce request's batches, like Kafka's `SenderMetrics.updateProduceRequestMetrics`.
     fn measure_batches(&mut self, produce: &ProduceRequest, records: u64, at: Time) {
         self.per_request.record(records, at);
         for (_, set) in &produce.partitions {
@@ -191,7 +193,7 @@ impl Sensors {
     }
 }
 
-/// The measurements of a consumer group member.
+/// The measurements from which a consumer group member's metrics are computed.
 #[derive(Clone, Default, Debug)]
 struct MemberSensors {
     rebalances: u64,
@@ -209,14 +211,14 @@ struct MemberSensors {
 }
 
 impl MemberSensors {
-    /// `KafkaConsumerMetrics.recordPollStart`.
+    /// Records the start of a `poll` call, like Kafka's `KafkaConsumerMetrics.recordPollStart`.
     fn on_poll_start(&mut self, at: Time) {
         let since = self.polled.map_or(Micros::ZERO, |(before, _)| at.since(before));
         self.between_polls.record(since.0, at);
         self.polled = Some((at, since));
     }
 
-    /// `KafkaConsumerMetrics.recordPollEnd`.
+    /// Records the end of a `poll` call, like Kafka's `KafkaConsumerMetrics.recordPollEnd`.
     fn on_poll_end(&mut self, at: Time) {
         let Some((began, since)) = self.polled else { return };
         let inside = at.since(began).0;
@@ -249,10 +251,10 @@ impl MemberSensors {
     }
 }
 
-/// Totals over the whole story for all clients, including those that have stopped.
+/// Totals for all clients, including those that have stopped, over the whole scenario.
 #[derive(Clone, Default, Debug)]
 pub struct Story {
-    /// The time at which the story started.
+    /// The time at which the scenario's steps started, after the cluster's startup.
     pub began: Time,
     /// The number of records acknowledged to producers.
     pub written: u64,
@@ -260,7 +262,7 @@ pub struct Story {
     pub waited: Micros,
     /// The longest wait for an acknowledgement.
     pub longest: Micros,
-    /// The number of records whose send failed.
+    /// The number of records whose `send()` failed.
     pub failed: u64,
     /// The number of records that consumers received.
     pub read: u64,
@@ -279,9 +281,9 @@ pub struct Story {
 pub struct Metrics {
     /// The sensors of each node. Empty if metrics are disabled.
     nodes: Vec<Sensors>,
-    /// The nodes of brokers.
+    /// The ids of the nodes that run brokers.
     brokers: Vec<NodeId>,
-    /// The totals over the whole story.
+    /// The totals for all clients over the whole scenario.
     pub story: Story,
 }
 
@@ -298,12 +300,13 @@ impl Metrics {
         !self.nodes.is_empty()
     }
 
-    /// Records the time at which the story starts.
+    /// Records the time at which the scenario's steps start, after the cluster's startup.
     pub fn begin(&mut self, at: Time) {
         self.story.began = at;
     }
 
-    /// Updates the metrics with a fact reported for a node.
+    /// Updates a node's metrics with an event that the simulation reports, such as a request, a response or a process
+    /// start.
     pub fn take(&mut self, at: Time, node: NodeId, fact: &Fact<'_>, ledger: &Ledger) {
         let Some(sensors) = self.nodes.get_mut(usize::from(node.0)) else { return };
         match fact {
@@ -340,7 +343,7 @@ impl Metrics {
         }
     }
 
-    /// Updates a KRaft controller's quorum metrics after it has taken a step.
+    /// Updates a KRaft controller's quorum metrics after it has handled an event.
     pub(crate) fn look(&mut self, nodes: &Nodes, node: NodeId) {
         if let (Some(sensors), Some((_, raft))) =
             (self.nodes.get_mut(usize::from(node.0)), nodes.quorum_controller(node))
@@ -376,7 +379,8 @@ impl Metrics {
                 story.failed += records;
             }
             Delivery::Polled { from, position, batches, high_watermark, .. } => {
-                // The position also advances over markers and aborted records after the last batch.
+                // The consumer's position also advances over transaction markers and aborted records after the last
+                // batch.
                 let end = batches.last().map_or(*from, |last| last.header.next_offset().min(*position));
                 let records = u64::try_from(end - *from).unwrap_or(0);
                 sensors.records.record(records, at);
@@ -446,7 +450,7 @@ impl Metrics {
             "record-error-total" => Some(errors.total * 1000),
             "record-retry-rate" => Some(retries.recent.rate(now)),
             "record-retry-total" => Some(retries.total * 1000),
-            // Measured in microseconds, reported in milliseconds.
+            // Request latency is measured in microseconds, but reported in milliseconds.
             "request-latency-avg" | "fetch-latency-avg" => latency.average(now).map(|value| value / 1000),
             "request-latency-max" | "fetch-latency-max" => latency.largest(now).map(|value| value / 1000),
             "records-lag-max" => lag.largest(now),

@@ -51,7 +51,7 @@ pub(super) const UNKNOWN: &[&str] = &[
 /// Names of the metrics that only brokers in KRaft clusters have, in addition to [`OF_MEMBERS`].
 pub const OF_READERS: &[&str] = &["last-applied-record-offset"];
 
-/// The measurements of a member of the metadata quorum.
+/// The election and commit latencies that a member of the metadata quorum has measured.
 #[derive(Clone, Default, Debug)]
 pub(super) struct MemberSensors {
     role: &'static str,
@@ -65,7 +65,7 @@ pub(super) struct MemberSensors {
 }
 
 impl MemberSensors {
-    /// Updates the election and commit latencies after the member has taken a step.
+    /// Updates the election and commit latencies after the quorum member has handled an event.
     pub fn look(&mut self, raft: &RaftClient, now: Time) {
         let role = raft.role().name();
         let is_new = std::mem::replace(&mut self.role, role) != role;
@@ -101,13 +101,13 @@ impl MemberSensors {
 
     fn latency(&self, name: &str, now: Time) -> Option<u64> {
         let of = if name.starts_with("commit") { &self.commits } else { &self.elections };
-        // Measured in microseconds, reported in milliseconds.
+        // These latencies are measured in microseconds, but reported in milliseconds.
         let value = if name.ends_with("-avg") { of.average(now) } else { of.largest(now) };
         value.map(|value| value / 1000)
     }
 }
 
-/// A metric of a controller.
+/// Returns the value of the KRaft controller metric with this name.
 pub(super) fn of_controller(
     (controller, raft): (&QuorumController, &RaftClient),
     measured: &MemberSensors,
@@ -175,7 +175,7 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    /// Returns an `expect` step for a metric, given its node, name, minimum and maximum.
+    /// Returns a scenario step (`expect`) that checks a metric, given its node, name, minimum and maximum.
     fn metric((at, name, least, most): (&str, &str, u64, u64)) -> String {
         format!(
             r#"{{ "expect": {{ "metric": {{ "at": "{at}", "name": "{name}", "at_least": {least}, "at_most": {most} }} }} }}"#
@@ -191,7 +191,7 @@ mod tests {
             ("controller", "GlobalPartitionCount", 2, 2),
             ("controller", "OfflinePartitionsCount", 0, 0),
             ("controller", "LastAppliedRecordOffset", 10, 1_000),
-            // Each record waits for one fetch of a follower.
+            // Committing a metadata record takes one fetch by a follower.
             ("controller", "commit-latency-avg", 0, 20),
             ("controller-102", "current-leader", 101, 103),
             ("broker-1", "current-leader", 101, 103),

@@ -6,10 +6,10 @@ use crate::world::World;
 use kafka::ids::NodeId;
 use serde_json::{Map, Value as Json};
 
-/// The maximum number of processes in one table.
+/// The maximum number of processes that one table of metrics shows side by side.
 const SIDE_BY_SIDE: usize = 6;
 
-/// The metrics of one process.
+/// The name of a process, and the name and value of each of its metrics.
 type OfProcess = (String, Vec<(&'static str, Value)>);
 
 impl Metrics {

@@ -10,7 +10,7 @@
 
 use kafka::time::Time;
 
-/// How long a window lasts, in milliseconds.
+/// The length of a metrics sample window (`metrics.sample.window.ms`), in milliseconds.
 const WINDOW: u64 = 30_000;
 /// The number of sample windows.
 const WINDOWS: usize = 2;
@@ -100,7 +100,8 @@ mod tests {
         assert_eq!((sampled.rate(at(5)), sampled.average(at(5)), sampled.largest(at(5))), (0, None, None));
         sampled.record(60, at(10));
         assert_eq!(sampled.rate(at(10)), 2000, "60 in 30 s");
-        // `Rate.windowSize`: 10 s have passed, and no whole window is there yet.
+        // As in Kafka's `Rate.windowSize`, one window is added to the elapsed 10 s, because no whole window has passed
+        // yet.
         assert_eq!(sampled.rate(at(20)), 1500, "60 in 40 s");
         assert_eq!(sampled.rate(at(50)), 1500, "60 in the 40 s that have passed");
     }

@@ -32,7 +32,7 @@ pub struct Unread {
     pub longest: Micros,
 }
 
-/// The owners and the unread time of each partition, by group and partition.
+/// For each group and partition, the members that own the partition and how long no member was reading it.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Readers(Arc<BTreeMap<(Arc<str>, TopicPartition), Reader>>);
 
@@ -88,7 +88,7 @@ impl Readers {
         }
     }
 
-    /// Updates for each partition whether it currently has a reader.
+    /// Updates for each partition whether a group member that is running and can reach the leader currently owns it.
     pub fn look(&mut self, partitions: &PartitionMap<Partition>, context: Context<'_>) {
         for ((_, partition), reader) in Arc::make_mut(&mut self.0) {
             let leader = partitions.get(*partition).map(|partition| partition.leader);
@@ -104,7 +104,7 @@ impl Readers {
         }
     }
 
-    /// Returns the partitions that had no reader for some time.
+    /// Returns the partitions that no member of a consumer group was reading for some time.
     pub fn unread(&self, now: Time) -> impl Iterator<Item = Unread> {
         self.0.iter().filter_map(move |((group, partition), reader)| {
             let (total, longest) = reader.unread.read(now);

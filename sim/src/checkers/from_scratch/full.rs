@@ -2,9 +2,9 @@
 //!
 //! 1. After each change, the replica state in [`super::history`] is compared with the real replicas. This finds changes
 //!    that were not reported, and logs that were copied incorrectly.
-//! 2. Every property of states is evaluated again from the whole logs of all running replicas, by separate code where
-//!    the checker is incremental. Every current violation must have been reported, and every violation reported in this
-//!    event must be visible now.
+//! 2. Every invariant of the replicas' current state is evaluated again from the whole logs of all running replicas, by
+//!    separate code where the checker is incremental. Every current violation must have been reported, and every
+//!    violation reported in this event must be visible now.
 //! 3. Properties of transitions (a high watermark that decreases, two leaders in one epoch) are evaluated against a
 //!    copy of each replica's previous state. `full_mechanisms` covers restarts, controller requests, ISRs and appends,
 //!    and `full_quorum` covers the metadata quorum.
@@ -32,13 +32,14 @@ use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of events between two comparisons of all partitions, including the unchanged ones.
+/// The number of events between two comparisons of all partitions, including the unchanged ones, with the result of
+/// checking them from scratch.
 const ALL_EVERY: u64 = 32;
 
 /// A set of violations, each a property name and an offset.
 type Broken = BTreeSet<(&'static str, Offset)>;
 
-/// The state that the recomputation keeps from one event to the next.
+/// The state that the from-scratch implementation of the property checks keeps from one event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
     comparisons: u64,
@@ -46,9 +47,9 @@ pub struct Full {
     /// The leader that appended in each epoch. Keyed by topic id too, because in KRaft mode a new topic can reuse a
     /// name before the old replicas are gone.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
-    /// The partitions in which a loss was allowed at the end of the last event.
+    /// The partitions in which the settings allowed data loss (such as by an unclean election) after the last event.
     excused: BTreeSet<TopicPartition>,
-    /// The partitions in which a loss was allowed at any time.
+    /// The partitions in which the settings allowed data loss (such as by an unclean election) at any time in the run.
     ever_excused: BTreeSet<TopicPartition>,
     told: ClientResults,
     states: States,
@@ -70,8 +71,8 @@ struct Before {
 }
 
 impl Full {
-    /// Panics if the checkers and the recomputation disagree on the changed partitions. `fresh` has this event's
-    /// findings.
+    /// Checks the changed partitions from scratch, and panics if the incremental checkers reported different
+    /// violations. `fresh` has the violations that they reported in this event.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -116,7 +117,8 @@ impl Full {
         }
     }
 
-    /// Panics if the client checkers disagree with a recomputation from all results that clients received.
+    /// Checks all results that clients received from scratch, and panics if the incremental checkers reported different
+    /// violations.
     pub(in crate::checkers) fn finish(&self, checks: &Checks) {
         self.told.compare(checks, &self.ever_excused);
     }
@@ -142,7 +144,8 @@ impl Full {
                 describe(ghost)
             );
         }
-        // These checkers keep history, so a finding may have left all logs, or be recomputed at a different offset.
+        // These checkers remember earlier states. The batch that they report may be in no log any more, or the
+        // from-scratch check may find the violation at a different offset.
         let looser = [epoch_monotone::INFO.name, log_matching::INFO.name, weak_isr::INFO.name];
         let lost = |offset| leader_lost(ghost, offset);
         for finding in fresh.iter().filter(|finding| finding.partition == partition) {
@@ -164,7 +167,8 @@ impl Full {
         }
     }
 
-    /// Checks each replica's transition from its previous state.
+    /// Compares each replica with its previous state, and adds violations such as a decreased high watermark to
+    /// `broken`.
     fn steps(&mut self, ghost: &CommittedLog, nodes: &Nodes, broken: &mut Broken) {
         for (node, broker) in nodes.brokers() {
             let Some(view) = nodes.replica(broker, ghost.partition) else { continue };
@@ -214,7 +218,7 @@ impl Full {
     }
 }
 
-/// The properties for which the recomputation must confirm every finding at exactly the same offset.
+/// The properties for which the from-scratch check must find every reported violation at exactly the same offset.
 const STATES: [&str; 6] = [
     bounds::INFO.name,
     quorum_superset::INFO.name,
@@ -243,7 +247,7 @@ fn describe(ghost: &CommittedLog) -> String {
     text
 }
 
-/// Panics unless the observed state of a partition equals the real state of the cluster.
+/// Panics unless the checkers' copy of a partition's state equals the actual state in the simulated cluster.
 fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
     let partition = ghost.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
@@ -284,7 +288,7 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
     }
 }
 
-/// Returns a checker context for the current time that belongs to no event.
+/// Returns a `Context` for running a checker at the current time, outside the handling of any simulation event.
 pub(in crate::checkers) fn context_without_event<'a>(
     checks: &'a Checks,
     nodes: &'a Nodes,
@@ -314,8 +318,8 @@ fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut
             broken.insert((candidate_completeness::INFO.name, missing.base_offset));
         }
         if ghost.current_leader() == Some(index) {
-            // Any batch that the leader lacked has left the committed log, and was reported unless its loss was
-            // allowed.
+            // The leader must have every batch of the committed log: a batch that it lacked has already been removed
+            // from that log, and reported unless the settings allowed its loss.
             let missing = lacks(ghost, seen).next();
             assert_eq!(missing, None, "{}: the leader lacks a batch of the committed log", ghost.partition);
             passed_is_committed(ghost, seen);
@@ -353,7 +357,7 @@ fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     }
 }
 
-/// Returns whether the current leader lacks a committed batch at this offset whose loss was not allowed.
+/// Returns whether the current leader lacks a committed batch at this offset, and the settings did not allow that loss.
 fn leader_lost(ghost: &CommittedLog, offset: Offset) -> bool {
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
@@ -395,8 +399,8 @@ fn overlapping<'a>(
     })
 }
 
-/// Returns the first offset at which two logs have the same epoch but different prefixes. Ignores offsets that were
-/// reused after an allowed loss, and predecessors that were deleted.
+/// Returns the first offset at which two logs have the same leader epoch but different preceding batches. Ignores
+/// offsets that were reused after a data loss that the settings allow, and preceding batches that were deleted.
 fn first_other_prefix(left: &Seen, right: &Seen, ghost: &CommittedLog) -> Option<Offset> {
     let mut there = 0;
     for here in 0..left.batches.len() {

@@ -1,8 +1,8 @@
-//! A recomputation of the client properties from all results that clients received, for tests.
+//! For tests: checks the client-side properties from scratch, from all results that clients received.
 //!
-//! The checkers' findings during the run must equal the recomputation at the end. In a partition with an allowed loss,
-//! the checkers may have excused a violation based on what they knew then, so they may find fewer violations, but not
-//! more.
+//! The violations that the incremental checkers reported during the run must equal those found here at the end. In a
+//! partition where the settings allowed a data loss, the checkers may have excused a violation based on what they knew
+//! then, so they may find fewer violations, but not more.
 
 use super::history::{CommittedLog, Seen};
 use super::ledger::{Outcome, Send};
@@ -39,11 +39,11 @@ pub(in crate::checkers) struct ClientResults {
     uncommitted: BTreeSet<(TopicPartition, Offset)>,
     /// The position and last batch of every consumer that has received records.
     positions: BTreeMap<(NodeId, TopicPartition), ReaderState>,
-    /// The initial positions that were above every replica's log start offset.
+    /// The initial consumer positions that were above every replica's log start offset.
     late_starts: BTreeSet<(TopicPartition, Offset)>,
-    /// The positions that were reset although they were valid on every leader.
+    /// The consumer positions that were reset although they were valid on every leader.
     unjustified_resets: BTreeSet<(TopicPartition, Offset)>,
-    /// The findings in topics that have since been deleted, whose logs cannot be checked again.
+    /// The violations that were reported in topics that have since been deleted, whose logs cannot be checked again.
     of_deleted_topics: BTreeSet<(&'static str, TopicPartition, Offset)>,
 }
 
@@ -52,9 +52,9 @@ struct ReadHistory {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
-    /// The half-open offset ranges that the position moved over without returning records.
+    /// The half-open offset ranges that the consumer's position moved over without `poll` returning records.
     passed: Vec<(Offset, Offset)>,
-    /// Whether the position comes from a deleted topic.
+    /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
 }
 
@@ -62,7 +62,8 @@ struct ReadHistory {
 type Reads = Vec<(TopicPartition, Offset, Offset, u32)>;
 
 impl ClientResults {
-    /// Forgets the results from a deleted partition, so that they are not compared with a new topic.
+    /// Forgets what clients received from a deleted partition, so that it is not compared with a new topic of the same
+    /// name.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition, checks: &Checks) {
         self.deliveries.retain(|(_, delivery)| partition_of(delivery) != Some(partition));
         self.positions.retain(|(_, of), _| *of != partition);
@@ -148,8 +149,8 @@ impl ClientResults {
         self.positions.retain(|(by, _), _| *by != node);
     }
 
-    /// Records an initial position that is above every log start offset and is not the last end offset that was
-    /// received.
+    /// Records a consumer's initial position as wrong if it is above every replica's log start offset, and is not the
+    /// last end offset that the consumer received.
     fn begins(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
         let told = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
@@ -305,8 +306,8 @@ impl ClientResults {
         }
     }
 
-    /// Panics if the checkers and the recomputation disagree. `excused` has the partitions that ever had an allowed
-    /// loss.
+    /// Panics if the incremental checkers and the from-scratch check of the clients' results found different
+    /// violations. `excused` has the partitions in which the settings ever allowed a data loss.
     pub(in crate::checkers) fn compare(&self, checks: &Checks, excused: &BTreeSet<TopicPartition>) {
         let reads = self.reads();
         for partition in checks.history.partitions() {
@@ -341,7 +342,8 @@ impl ClientResults {
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
             agree(start_is_told::INFO.name, of_this(&self.late_starts), true);
             agree(reset_for_cause::INFO.name, of_this(&self.unjustified_resets), true);
-            // The recomputation ignores unnamed records, which only the checker identifies, by their batch.
+            // The from-scratch check ignores records without a name. Only the incremental checker identifies those, by
+            // their batch.
             let told =
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
             assert!(
@@ -349,11 +351,13 @@ impl ClientResults {
                 "{} of {partition}",
                 committed_read::INFO.name
             );
-            // At the end of the run the checker may find more: records that are in a log but were never read.
+            // At the end of the run the `definite-error` checker may report more records: those that are in a log but
+            // were never read.
             let told =
                 |offset: &Offset| checks.found.contains(&(definite_error::INFO.name, partition, *offset));
             assert!(of_this(&self.refused).iter().all(told), "{} of {partition}", definite_error::INFO.name);
-            // With acks=1 acknowledged records can be lost, so order is compared only if one log has all of them.
+            // With acks=1 acknowledged records can be lost, so the order of records is compared only if one log has all
+            // of them.
             let holds_all = |seen: &Seen| {
                 let holds = |batch: BatchInfo| seen.batches.iter().any(|other| *other == batch);
                 acked(ghost, checks).all(|(_, batch)| batch.is_some_and(holds))
@@ -361,7 +365,8 @@ impl ClientResults {
             let all_stand = lossless && ghost.replicas.iter().any(holds_all);
             let again = self.out_of_order(partition, checks);
             let found = agree(producer_order::INFO.name, again.clone(), false);
-            // The checker compares only adjacent sends, so it need not report every send that is out of order.
+            // The `producer-order` checker compares only consecutive records, so it need not report every reordered
+            // record.
             assert!(!all_stand || found == again.is_empty(), "producer-order of {partition}: {again:?}");
             acked_and_gone(ghost, checks);
         }
@@ -407,7 +412,8 @@ impl ClientResults {
         broken
     }
 
-    /// Returns the offset of every send that was out of order with respect to a send that was acknowledged earlier.
+    /// Returns the offset of every record that is out of send order relative to a record of the same producer that was
+    /// acknowledged earlier.
     fn out_of_order(&self, of: TopicPartition, checks: &Checks) -> BTreeSet<Offset> {
         let mut acked = Vec::new();
         let mut broken = BTreeSet::new();
@@ -451,7 +457,8 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
     broken
 }
 
-/// Returns the offsets of the committed batches that were read and then lost, although the loss was not allowed.
+/// Returns the offsets of the committed batches that were read and then lost, although the settings did not allow the
+/// loss.
 fn read_and_lost(reads: &Reads, ghost: &CommittedLog) -> BTreeSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
@@ -462,7 +469,7 @@ fn read_and_lost(reads: &Reads, ghost: &CommittedLog) -> BTreeSet<Offset> {
     undeclared.filter(|(old, _)| was_read(&old.batch)).map(|(old, _)| old.batch.base_offset).collect()
 }
 
-/// Returns the acknowledged sends to this partition, each with its batch.
+/// Returns the acknowledged `send()` calls to this partition, each with its batch in the log.
 fn acked<'a>(
     ghost: &CommittedLog,
     checks: &'a Checks,
@@ -480,7 +487,8 @@ fn is_in_any_log(ghost: &CommittedLog, batch: BatchInfo) -> bool {
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
 
-/// Panics if a batch acknowledged with `acks=all` is in no log, its loss was not allowed, and no checker reported it.
+/// Panics if a batch acknowledged with `acks=all` is in no log, the settings did not allow its loss, and no checker
+/// reported it.
 fn acked_and_gone(ghost: &CommittedLog, checks: &Checks) {
     for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };

@@ -1,5 +1,5 @@
-//! A recomputation of the properties of single transitions (a restart, a controller request, an ISR change, an append)
-//! from a copy of every replica's previous state, for tests.
+//! For tests: checks the invariants of single state transitions (a restart, a controller request, an ISR change, an
+//! append) from scratch, using a copy of every replica's previous state.
 
 use super::full::context_without_event;
 use super::history::Deletion;
@@ -14,13 +14,14 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The state that the recomputation keeps from one event to the next.
+/// The state that the from-scratch check of replica transitions keeps from one event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Mechanisms {
     held: BTreeMap<(TopicPartition, NodeId), ReplicaCopy>,
     /// For each broker, its incarnation and the number of controller requests that it has applied.
     orders: BTreeMap<NodeId, (u32, u64)>,
-    /// The last leader epoch in which each broker was unassigned or being removed.
+    /// For each partition and broker, the last leader epoch in which the broker was not an assigned replica, or was
+    /// being removed.
     out: BTreeMap<(TopicPartition, BrokerId), LeaderEpoch>,
 }
 
@@ -49,7 +50,8 @@ impl Mechanisms {
         self.out.retain(|(of, _), _| *of != partition);
     }
 
-    /// Panics if the checkers and the recomputation disagree. `fresh` has this event's findings.
+    /// Checks the replicas' transitions from scratch, and panics if the incremental checkers reported different
+    /// violations. `fresh` has the violations that they reported in this event.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -114,7 +116,7 @@ impl Mechanisms {
         broken: &mut Broken,
     ) {
         let (partition, node) = key;
-        let ghost = checks.history.get(partition).expect("a marked partition is known");
+        let ghost = checks.history.get(partition).expect("a changed partition is known to the checkers");
         let (start, end, batches) = (view.log.start_offset(), view.log.end_offset(), view.log.batches());
         let mut now = ReplicaCopy {
             life: nodes.slot(node).life,
@@ -178,7 +180,7 @@ impl Mechanisms {
         for batch in batches {
             bytes.entry((batch.crc, batch.size, batch.max_timestamp)).or_insert_with(Vec::new).push(*batch);
         }
-        let ghost = checks.history.get(partition).expect("a marked partition is known");
+        let ghost = checks.history.get(partition).expect("a changed partition is known to the checkers");
         let mut nothing = Vec::new();
         let context = context_without_event(checks, nodes, &mut nothing);
         for copies in bytes.into_values().filter(|copies| copies.len() > 1) {
@@ -246,7 +248,7 @@ impl Mechanisms {
         }
     }
 
-    /// Returns whether some member of a leader's ISR has lagged for longer than allowed.
+    /// Returns whether some member of a leader's ISR has lagged for so long that the leader should have removed it.
     fn any_member_lags(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
         nodes.brokers().any(|(node, broker)| {
             let (Some(view), Some((looked, most))) =

@@ -1,6 +1,6 @@
-//! A recomputation of the metadata quorum's properties from the whole logs of all controllers, for tests.
+//! For tests: checks the metadata quorum's properties from scratch, from the whole logs of all controllers.
 //!
-//! The decision whether a loss is allowed is shared with the checkers.
+//! Only the decision whether lost disks excuse a loss of metadata is shared with the incremental checkers.
 
 use super::{
     Checks, Finding, committed_metadata, one_quorum_leader, quorum_high_watermark, quorum_seen, unfenced_isr,
@@ -10,7 +10,7 @@ use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::metadata::image::MetadataImage;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The state that the recomputation keeps from one event to the next.
+/// The state that the from-scratch check of the metadata quorum keeps from one event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Quorum {
     leaders: BTreeMap<LeaderEpoch, BTreeSet<NodeId>>,
@@ -22,7 +22,8 @@ pub(in crate::checkers) struct Quorum {
 }
 
 impl Quorum {
-    /// Panics if the checkers and the recomputation from all controllers disagree. `fresh` has this event's findings.
+    /// Checks all controllers from scratch, and panics if the incremental checkers reported different violations.
+    /// `fresh` has the violations that they reported in this event.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         if nodes.has_zookeeper() {
             return;

@@ -1,5 +1,5 @@
-//! A recomputation of the properties of the controller's partition states from a copy of the previous states, for
-//! tests.
+//! For tests: checks the invariants of the controller's partition states (leader, leader epoch and ISR) from scratch,
+//! using a copy of the previous states.
 
 use super::{Checks, Finding, eligible_isr, isr_subset, one_active_controller};
 use crate::world::nodes::Nodes;
@@ -21,8 +21,8 @@ impl States {
         self.before.remove(&partition);
     }
 
-    /// Panics if the checkers and the recomputation from all partition states disagree. `fresh` has this event's
-    /// findings.
+    /// Checks all partition states from scratch, and panics if the incremental checkers reported different violations.
+    /// `fresh` has the violations that they reported in this event.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         let agreed = nodes.control_plane();
         let mut broken = BTreeSet::new();

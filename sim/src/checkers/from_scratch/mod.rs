@@ -1,4 +1,5 @@
-//! A second implementation of the properties that recomputes them from scratch. Tests compare it with the checkers.
+//! A second implementation of the property checks, which evaluates everything from scratch. Tests compare it with the
+//! incremental checkers.
 
 pub mod full;
 pub(in crate::checkers) mod full_clients;

@@ -1,4 +1,4 @@
-//! The offsets up to which pairs of replicas are known to agree, so that no range is compared twice.
+//! The offsets up to which pairs of replicas are known to have identical logs, so that no range is compared twice.
 
 use kafka::ids::{NodeId, Offset};
 
@@ -10,13 +10,13 @@ pub type Pair = (NodeId, NodeId);
 pub struct Agreements(Vec<(Pair, Offset)>);
 
 impl Agreements {
-    /// Returns the offset below which the two replicas are known to agree.
+    /// Returns the offset below which the logs of the two replicas are known to be identical.
     #[inline]
     pub fn upto(&self, pair: Pair) -> Offset {
         self.0.iter().find(|(of, _)| *of == pair).map_or(Offset::ZERO, |(_, upto)| *upto)
     }
 
-    /// Records that the two replicas agree below this offset.
+    /// Records that the logs of the two replicas are identical below this offset.
     #[inline]
     pub fn set(&mut self, pair: Pair, upto: Offset) {
         match self.0.iter_mut().find(|(of, _)| *of == pair) {
@@ -34,7 +34,7 @@ impl Agreements {
         }
     }
 
-    /// Forgets all pairs with a replica that was deleted.
+    /// Forgets the results of all log comparisons that involve a replica that was deleted.
     pub fn forget(&mut self, node: NodeId) {
         self.0.retain(|((one, other), _)| ![*one, *other].contains(&node));
     }

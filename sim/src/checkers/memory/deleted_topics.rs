@@ -10,25 +10,26 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The partitions of all deleted topics, by name.
+/// The batches that the partitions of all deleted topics had, by topic name and partition number.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DeletedTopics {
     partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
 }
 
-/// The batches that the replicas of all deleted partitions with one name had.
+/// The batches that any replica of a deleted partition had. If a topic name was deleted several times, all are
+/// included.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DeletedPartition {
     /// The base offset and CRC of every batch.
     batches: BTreeSet<(Offset, u32)>,
-    /// The highest log end offset.
+    /// The highest log end offset of any replica of the deleted partition.
     pub end: Offset,
-    /// No batch was appended after this time.
+    /// The time after which no batch was appended to the deleted partition.
     pub last_append: Time,
 }
 
 impl DeletedTopics {
-    /// Returns the deleted partitions with this name, if there are any.
+    /// Returns the batches of the deleted partitions with this topic name and number, if there are any.
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&DeletedPartition> {
         self.partitions.get(&partition).map(Arc::as_ref)

@@ -1,13 +1,13 @@
 //! The committed log of a partition, and the last observed state of its replicas.
 //!
-//! The *committed log* is the sequence of batches that some leader's high watermark has passed, whatever happens to
-//! them later. It exists only in the checkers (ghost state, hence the name [`CommittedLog`]). When committed batches are lost,
-//! whether the settings allow that ([`Declared`]) or not, the committed log follows the new leader and the batches move
-//! to [`CommittedLog::lost`].
+//! The *committed log* ([`CommittedLog`]) is the sequence of batches that some leader's high watermark has passed,
+//! whatever happens to them later. It exists only in the checkers (it is ghost state, in the terms of formal
+//! verification). When committed batches are lost, whether the settings allow that ([`Declared`]) or not, the committed
+//! log is changed to match the new leader's log and the lost batches move to [`CommittedLog::lost`].
 //!
-//! Records that an operator has asked to delete ([`CommittedLog::ordered`]) may be missing from every replica once one replica
-//! has deleted them ([`CommittedLog::deleted`]), even if a crash lowers that replica's log start offset again. A log that
-//! starts above the requested offset has lost records.
+//! Records that an operator has asked to delete ([`CommittedLog::ordered`]) may be missing from every replica once one
+//! replica has deleted them ([`CommittedLog::deleted`]), even if a crash lowers that replica's log start offset again.
+//! A log that starts above the requested offset has lost records.
 //!
 //! A batch is identified by its [`BatchInfo`]: offsets, epoch and CRC. Logs are compared batch by batch, never record
 //! by record. Every list that grows with a log is a [`SharedList`], so that a fork of the simulation does not copy it.
@@ -74,7 +74,8 @@ pub struct Drop {
     pub node: NodeId,
     /// The time at which the removal was observed.
     pub at: Time,
-    /// The cause, as text for a report: for example a rule and its value, or a power loss.
+    /// Why the batch was removed, as text for a report: for example a release-dependent rule and its value, or a power
+    /// loss.
     pub why: Arc<str>,
     /// Whether a power loss or disk damage removed the batch.
     pub by_loss: bool,
@@ -94,18 +95,19 @@ pub struct Committed {
     pub minimum: usize,
 }
 
-/// A cause of data loss that the operator's settings allow, so that the loss is not a violation.
+/// A reason for data loss that the operator's settings allow, so that the checkers do not report the loss as a
+/// violation.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Declared {
     /// The operator allowed the election of a leader from outside the ISR.
     UncleanElection,
-    /// At least `min.insync.replicas` machines (the value when the record was committed) lost their page cache or their
-    /// disk.
+    /// At least `min.insync.replicas` machines lost their page cache or their disk. The setting's value at the time
+    /// when the record was committed applies.
     PowerLoss,
 }
 
 impl Declared {
-    /// Returns the name of the cause in scenario files.
+    /// Returns the name that scenario files use for this reason for data loss.
     pub fn name(self) -> &'static str {
         match self {
             Declared::UncleanElection => "unclean-election",
@@ -117,10 +119,10 @@ impl Declared {
 /// The progress of a topic's deletion.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Deletion {
-    /// No operator has requested the deletion.
+    /// No operator has requested the topic's deletion.
     NotOrdered,
-    /// An operator has requested the deletion. No replica is deleted yet, and perhaps none will be
-    /// (`delete.topic.enable`).
+    /// An operator has requested the topic's deletion. No replica is deleted yet, and none will be if
+    /// `delete.topic.enable` is false.
     Ordered,
     /// At least one replica has been deleted, so the partition's records are gone or soon will be.
     Begun,
@@ -165,7 +167,7 @@ pub struct CommittedLog {
     pub committed: SharedList<Committed>,
     /// An index from CRC to position in `committed`, extended on demand.
     pub by_crc: SharedIndex,
-    /// The committed batches that were lost, each with the cause that allows the loss, if there is one.
+    /// The committed batches that were lost, each with the reason why the settings allow the loss, if they do.
     pub lost: SharedList<(Committed, Option<Declared>)>,
     /// The number of times that committed batches were lost, which rewrites the committed log.
     pub rewrites: u32,
@@ -179,7 +181,8 @@ pub struct CommittedLog {
     pub state: Option<StateSeen>,
     /// The leader epoch of the last unclean election, if there was one.
     pub unclean: Option<LeaderEpoch>,
-    /// Whether an uncleanly elected leader has yet to take over. When it does, the committed log follows its log.
+    /// Whether an uncleanly elected leader has yet to take over. When it does, the checkers' committed log is changed
+    /// to match that leader's log.
     pub unclean_pending: bool,
     /// The nodes that have lost power or data, and have not since been in the ISR with all committed records.
     pub lossy: BTreeSet<NodeId>,
@@ -187,17 +190,20 @@ pub struct CommittedLog {
     pub damaged: BTreeSet<NodeId>,
     /// The most recent leader's value of `min.insync.replicas`.
     pub min_insync_replicas: usize,
-    /// The lowest `min.insync.replicas` that any leader has had. No record was guaranteed fewer copies.
+    /// The lowest `min.insync.replicas` that any leader of the partition has had. Every committed record was guaranteed
+    /// at least this many copies.
     pub lowest_minimum: usize,
     /// Every batch that was ever in a replica's log, with its predecessor, sorted by offset and then epoch.
     pub links: SharedList<Link>,
-    /// The offsets that were reused within one leader epoch, after an allowed power loss or the deletion of a replica.
+    /// The offsets that were reused within one leader epoch, after a replica was deleted, or after a power loss that
+    /// the settings do not protect against.
     pub given_anew: Vec<(Offset, LeaderEpoch)>,
     /// The node that appended as leader in each leader epoch.
     pub appenders: Vec<(LeaderEpoch, NodeId)>,
     /// The batches that consumers have read, sorted by offset. Of overlapping batches, only the latest read is kept.
     pub reads: SharedList<Read>,
-    /// The producer, id and offset of acknowledged sends, sorted by id. Only for producers that guarantee order.
+    /// The producer, `SendId` and offset of acknowledged records, sorted by id. Only for producers that guarantee
+    /// order.
     pub sent: SharedList<(NodeId, SendId, Offset)>,
     /// An operator has requested the deletion of the records below this offset.
     pub ordered: Offset,
@@ -207,17 +213,20 @@ pub struct CommittedLog {
     pub deletion: Deletion,
     /// Whether a topic with this name was deleted earlier. A broker that was offline then may still have its old log.
     pub is_made_anew: bool,
-    /// The offset up to which each pair of replicas is known to agree, for `log-matching`.
+    /// The offset up to which each pair of replicas is known to have identical logs, for the `log-matching` check.
     pub matched: Agreements,
-    /// The offset up to which each ISR member is known to agree with its leader, for `weak-isr`.
+    /// The offset up to which each ISR member's log is known to match its leader's, for the `weak-isr` check.
     pub weakly_matched: Agreements,
     /// The replicas that were deleted after leaving the assignment or the ISR, each with the leader epoch at that time.
     pub has_left: Vec<(NodeId, LeaderEpoch)>,
-    /// For each broker, the last leader epoch in which it was unassigned or being removed.
+    /// For each broker, the last leader epoch in which it was not an assigned replica of this partition, or was being
+    /// removed.
     pub out: Vec<(BrokerId, LeaderEpoch)>,
-    /// The replica that a stale StopReplica request has just deleted, until `stopped-in-turn` reports it.
+    /// The replica that a stale StopReplica request has just deleted. Kept until the `stopped-in-turn` checker reports
+    /// it.
     pub untimely: Option<Untimely>,
-    /// For each ISR member, an earlier log end offset of its leader that it must reach in time, for `isr-shrinks`.
+    /// For each ISR member, an earlier log end offset of its leader that it must reach within
+    /// `replica.lag.time.max.ms`, for the `isr-shrinks` check.
     pub behind: Vec<Behind>,
 }
 
@@ -321,7 +330,7 @@ impl CommittedLog {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
-    /// Returns whether a reassignment is removing a replica and only the ISR change remains, or has already removed it.
+    /// Returns whether a reassignment has removed a replica, or is removing it and only has to take it out of the ISR.
     /// The leader may not know the new ISR yet.
     #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
@@ -411,7 +420,8 @@ impl CommittedLog {
         None
     }
 
-    /// Returns the first committed batch, from index `from` on, that a replica lacks and was not allowed to lose.
+    /// Returns the first committed batch, from index `from` on, that a replica lacks although the settings do not allow
+    /// its loss.
     pub fn first_unexcused(&self, index: usize, from: usize) -> Option<&Committed> {
         let seen = &self.replicas[index];
         self.committed.iter_from(from).find(|old| {
@@ -445,12 +455,14 @@ impl CommittedLog {
         self.lowest_minimum = self.lowest_minimum.min(minimum);
     }
 
-    /// Returns the cause that would currently allow the loss of the record with the fewest guaranteed copies, if any.
+    /// Returns why the settings currently allow data loss in this partition (an unclean election or a power loss), if
+    /// they do. Assumes the lowest `min.insync.replicas` that the partition has had.
     pub fn declared(&self) -> Option<Declared> {
         self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
     }
 
-    /// Returns the cause that would currently allow the loss of the record that is, or was, at this offset, if any.
+    /// Returns why the settings currently allow the loss of the record that is, or was, at this offset (an unclean
+    /// election or a power loss), if they do.
     pub fn declared_at(&self, offset: Offset) -> Option<Declared> {
         let covers = |old: &Committed| old.batch.base_offset <= offset && offset <= old.batch.last_offset;
         let index = self.committed.partition_point(|old| old.batch.last_offset < offset);
@@ -459,7 +471,8 @@ impl CommittedLog {
         self.declared_of(known.map_or(self.min_insync_replicas, |old| old.minimum))
     }
 
-    /// Returns the cause that would currently allow the loss of a record with `minimum` guaranteed copies, if any.
+    /// Returns why the settings currently allow the loss of a record that was committed with `min.insync.replicas`
+    /// equal to `minimum`, if they do.
     fn declared_of(&self, minimum: usize) -> Option<Declared> {
         if self.unclean_pending {
             Some(Declared::UncleanElection)
@@ -470,21 +483,22 @@ impl CommittedLog {
         }
     }
 
-    /// Returns whether there has been an unclean election, or an allowed loss of committed records.
+    /// Returns whether there has been an unclean election, or a loss of committed records that the settings allow.
     #[inline]
     pub fn has_declared_loss(&self) -> bool {
         self.unclean.is_some()
             || !self.lost.is_empty() && self.lost.iter().any(|(_, declared)| declared.is_some())
     }
 
-    /// Returns the cause that would currently allow the loss of this batch, if any. That includes a batch that enough
-    /// machines lost before they recovered, and a batch that only a leader deposed by an unclean election committed.
+    /// Returns why the settings currently allow the loss of this batch (an unclean election or a power loss), if they
+    /// do. That includes a batch that `min.insync.replicas` machines lost before they recovered, and a batch that only
+    /// a leader deposed by an unclean election committed.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         self.excuse_of(batch, self.minimum_of(batch))
     }
 
-    /// Returns whether a power loss allows the loss of this batch, either now or when the batch was lost. The later
-    /// recovery of the machines does not change the result.
+    /// Returns whether enough machines have lost power, either now or when this batch was lost, that its loss is not a
+    /// violation. The later recovery of the machines does not change the result.
     pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
         self.excuse(batch) == Some(Declared::PowerLoss)
             || self
@@ -517,8 +531,8 @@ impl CommittedLog {
     }
 
     /// Replaces the committed log, from index `from` on, with this replica's log. Batches that the replica lacks are
-    /// lost, and the batches that it has instead count as committed by it. Returns the lost batches whose loss is not
-    /// allowed.
+    /// lost, and the batches that it has instead count as committed by it. Returns the lost batches whose loss the
+    /// settings do not allow.
     pub fn follow(
         &mut self,
         index: usize,
@@ -594,8 +608,8 @@ impl CommittedLog {
         self.committed.iter().take_while(held).count()
     }
 
-    /// Removes a replica from `lossy` if it is in the ISR and has every committed record. Returns whether it was
-    /// removed.
+    /// Removes a replica from the set of replicas that have lost data (`lossy`) if it is in the ISR and has every
+    /// committed record. Returns whether it was removed.
     pub fn heal_lossy(&mut self, index: usize) -> bool {
         let node = self.replicas[index].node;
         let healed = !self.lossy.is_empty()
@@ -634,7 +648,8 @@ impl CommittedLog {
         if let Some(index) = self.replicas.iter().position(|seen| seen.node == node) {
             let seen = self.replicas.remove(index);
             if self.deletion == Deletion::Begun {
-                // A new controller can create the replica again, empty and in the ISR, before it resumes the deletion.
+                // Treat all records as deleted, because a new controller can create the replica again, empty and in the
+                // ISR, before it resumes the topic's deletion.
                 self.deleted = self.deleted.max(self.committed_end()).max(seen.end);
             }
             let out = self.out.iter().find(|(broker, _)| *broker == seen.broker).map(|(_, epoch)| *epoch);

@@ -31,12 +31,12 @@ pub(in crate::checkers) struct GroupSeen {
     pub stored: BTreeMap<TopicPartition, StoredOffset>,
     /// The owners of each partition in the latest generation that has an assignment.
     pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
-    /// The offset in `__consumer_offsets` at which that assignment took effect.
+    /// The offset in `__consumer_offsets` at which the assignment in `owners` took effect.
     pub owners_from: Offset,
     /// The version of the group's assignment from which `owners` was computed.
     assignment_version: Option<AssignmentVersion>,
-    /// The coordinator and its count of offset changes when `committed` was last updated. The next field is for
-    /// `stored`.
+    /// The group coordinator, and its number of changes to committed offsets, when `committed` was last updated. Used
+    /// to skip unchanged groups. The next field does this for `stored`.
     committed_version: Option<(Coordinator, u64)>,
     stored_version: Option<(Coordinator, u64)>,
 }
@@ -58,8 +58,8 @@ impl Owner {
     }
 }
 
-/// The version of a group's assignment, which is unchanged while this tuple is: the coordinator, the generation, the
-/// group's state, the time of the last state change, and the coordinator's count of assignment changes.
+/// Identifies a group's assignment, which cannot change unless one of these values does: the coordinator, the
+/// generation, the group's state, the time of the last state change, and the coordinator's count of assignment changes.
 type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 
 /// A committed offset, and the offset of its commit record in `__consumer_offsets`.
@@ -86,7 +86,8 @@ impl GroupSeen {
         }
     }
 
-    /// Updates the state from a coordinator's group. Returns the partitions whose committed offset may have changed.
+    /// Updates the observed state of a group from its coordinator. Returns the partitions whose committed offset may
+    /// have changed.
     fn observe(&mut self, group: &Group, by: Coordinator, log_end: Offset, at: Time) -> Vec<TopicPartition> {
         let assignment_version = (by, group.generation, group.state, group.state_since, group.changes.shares);
         if self.generation != group.generation {
@@ -104,11 +105,11 @@ impl GroupSeen {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
-            // Owners can change within a generation: a group that was lost with its coordinator's log reuses generation
-            // ids.
+            // Partition owners can change without a new generation id: a group whose state was lost with its
+            // coordinator's log reuses generation ids.
             if self.owners_from == Offset(i64::MAX) || owners != self.owners {
-                // Commits of the previous generation are below `log_end`, because none is accepted during the
-                // assignment.
+                // Offset commits of the previous generation are below `log_end`, because the coordinator accepts none
+                // while it waits for the new assignment.
                 (self.owners, self.owners_from) = (owners, log_end);
             }
         }
@@ -178,7 +179,8 @@ fn coordinator(
 }
 
 impl GroupsSeen {
-    /// Returns a broker's group coordinator, if it has taken over this partition since the last update.
+    /// Returns a broker's group coordinator, if it has taken over this partition of `__consumer_offsets` since the last
+    /// update.
     pub(in crate::checkers) fn taken_over<'a>(
         &self,
         node: NodeId,
@@ -190,7 +192,8 @@ impl GroupsSeen {
         before.is_none_or(|before| before.0 <= now.0 && *before != now).then_some(groups)
     }
 
-    /// Updates the groups of a changed replica's partition, if the replica's broker coordinates them.
+    /// Updates the observed state of the groups in a changed partition of `__consumer_offsets`, if this broker is their
+    /// coordinator.
     pub(in crate::checkers) fn on_mark(
         &mut self,
         node: NodeId,

@@ -1,7 +1,7 @@
 //! The observed state of every replica and its changes, which all checkers are based on.
 //!
 //! After an event, each changed replica is compared with its last observed state. The cost depends on the size of the
-//! change, not of the log. The result is a [`Change`], and an updated committed log ([`super::ghost`]).
+//! change, not of the log. The result is a [`Change`], and an updated list of committed batches ([`super::ghost`]).
 
 use super::deleted_topics::DeletedTopics;
 pub use super::ghost::{
@@ -44,12 +44,12 @@ pub struct Change {
     pub start_rose: bool,
     /// The brokers that the replica added to its ISR, or proposed to add, while it remained leader in the same epoch.
     pub admitted: Vec<BrokerId>,
-    /// The first batch that the replica lost in a restart although it should have kept it.
+    /// The first batch that the replica lost in a restart although it should have survived the restart.
     pub lost_over_restart: Option<BatchInfo>,
     /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
-    /// The previous length of the committed log. This replica's high watermark committed the batches from this index
-    /// on.
+    /// The length of the partition's list of committed batches before this change. This replica's high watermark
+    /// committed the batches from this index on.
     pub committed_from: usize,
 }
 
@@ -61,7 +61,8 @@ pub struct History {
     pub states_version: u64,
     /// The version of the replica assignments that was read last.
     assignments_version: u64,
-    /// The last result of `read_added` for each partition, unless it was empty.
+    /// For each partition, the replicas that a reassignment adds, as last returned by `read_added`. Empty lists are
+    /// omitted.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
     /// The topics whose deletion an operator has ever requested. In KRaft mode, each with its most recent topic id.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
@@ -193,7 +194,7 @@ impl History {
                     || state.leader == old.leader
                     || old.isr.contains(&state.leader)
             });
-            // An unclean election excuses a loss only if the operator allowed it.
+            // Data loss after an unclean election is expected only if the operator allowed such elections.
             let declared = !clean && may_be_unclean(partition, nodes);
             let ghost = self.ghost_mut(partition);
             if declared {
@@ -268,8 +269,8 @@ impl History {
         }
     }
 
-    /// Observes a changed replica. Returns the change, the replica's view and its partition, or `None` if it does not
-    /// exist.
+    /// Compares a changed replica with its last observed state. Returns the change, a read-only view of the replica and
+    /// the partition's `CommittedLog`, or `None` if the replica does not exist.
     #[inline]
     pub(in crate::checkers) fn on_mark<'nodes>(
         &mut self,
@@ -281,8 +282,9 @@ impl History {
         self.observe_replica(node, partition, nodes.broker(node)?, nodes, at)
     }
 
-    /// Observes a replica after the step in which its broker ended. That step may have committed records and sent
-    /// responses. Must be called before [`History::on_process_event`] records the end of the process.
+    /// Observes a replica after the event in which its broker's process ended. In that event the broker may have
+    /// committed records and sent responses. Must be called before [`History::on_process_event`] records the end of the
+    /// process.
     pub(in crate::checkers) fn on_last_mark(
         &mut self,
         node: NodeId,
@@ -296,8 +298,8 @@ impl History {
         }
     }
 
-    /// Handles a broker that has no replica of the current topic: it deleted the replica, or has one of a deleted
-    /// topic.
+    /// Handles a broker that has no replica of a partition: the broker has deleted the replica, or only has one from a
+    /// deleted topic with the same name.
     #[cold]
     fn on_no_replica(
         &mut self,
@@ -313,8 +315,8 @@ impl History {
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
         let ghost = self.ghost_mut(partition);
         if ghost.deletion != Deletion::Begun {
-            // The operator's request may have been refused, or be older than the partition. In KRaft mode replicas are
-            // removed only after the topic is gone.
+            // The operator's request to delete the topic may have been refused, or be older than the partition. In
+            // KRaft mode replicas are removed only after the topic is gone from the metadata.
             let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
             ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }

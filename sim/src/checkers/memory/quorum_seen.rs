@@ -1,7 +1,7 @@
 //! The observed state of the metadata quorum: the leader of each epoch, and the records that leaders have committed.
 //!
-//! The state is updated after a controller's step, if that step changed a leader's epoch or high watermark. Clusters
-//! with ZooKeeper do not use this module.
+//! The state is updated after a controller has handled an event, if that event changed a leader's epoch or high
+//! watermark. Clusters with ZooKeeper do not use this module.
 
 use super::LifeEvent;
 use super::shared_list::SharedList;
@@ -16,11 +16,11 @@ use std::sync::Arc;
 /// The observed state of the metadata quorum.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct QuorumSeen {
-    /// The first leader of each epoch.
+    /// The first controller that led the metadata quorum in each epoch.
     pub leaders: Arc<BTreeMap<LeaderEpoch, NodeId>>,
-    /// The batches that leaders have committed.
+    /// The batches of the metadata log that quorum leaders have committed.
     pub committed: SharedList<BatchInfo>,
-    /// The high watermark of the latest leader. The next field is that leader's epoch.
+    /// The high watermark of the latest leader of the metadata quorum. The next field is that leader's epoch.
     pub high_watermark: Offset,
     epoch: LeaderEpoch,
     /// The running controllers. The next field counts how often a controller has died.
@@ -28,7 +28,7 @@ pub(in crate::checkers) struct QuorumSeen {
     died: u64,
     /// The controllers whose disk was damaged, and that have not replicated all committed records again.
     damaged: Arc<BTreeSet<NodeId>>,
-    /// The last observed state of each leader.
+    /// The last observed state of each controller that has led the metadata quorum.
     last: Arc<BTreeMap<NodeId, LeaderState>>,
 }
 
@@ -44,7 +44,7 @@ pub(in crate::checkers) struct Leading<'a> {
     pub epoch: LeaderEpoch,
     /// Whether the leader has just started to lead this epoch.
     pub begins: bool,
-    /// Whether no leader of a later epoch has committed anything. If false, this leader has been deposed.
+    /// Whether no quorum leader of a later epoch has committed anything. If false, this leader has been deposed.
     pub is_newest: bool,
     /// The leader's high watermark, if it has one yet.
     pub high_watermark: Option<Offset>,
@@ -60,7 +60,8 @@ pub(in crate::checkers) fn leads(raft: &RaftClient) -> Option<&PartitionLog> {
 }
 
 impl QuorumSeen {
-    /// Observes a controller after a step. Returns `None` if it is not the leader, or its state has not changed.
+    /// Observes a controller after it has handled an event. Returns `None` if it is not the quorum leader, or its state
+    /// has not changed.
     pub fn observe<'a>(&mut self, node: NodeId, nodes: &'a Nodes) -> Option<Leading<'a>> {
         let raft = nodes.quorum_controller(node)?.1;
         if !self.damaged.is_empty() {
@@ -78,7 +79,8 @@ impl QuorumSeen {
         Some(Leading { node, epoch, begins, is_newest: epoch >= self.epoch, high_watermark, start, batches })
     }
 
-    /// Adopts a leader's log and high watermark as the committed state, even if they contradict earlier leaders.
+    /// Stores a quorum leader's log and high watermark as the committed metadata, even if they contradict earlier
+    /// leaders.
     pub fn record(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {

@@ -37,8 +37,8 @@ impl Seen {
         }
     }
 
-    /// Copies everything except the log from `view`. Returns whether the ISR changed and whether the epoch cache
-    /// changed.
+    /// Copies the replica's current state, except its log, from the broker's `view`. Returns whether the ISR changed
+    /// and whether the leader epoch cache changed.
     pub(in crate::checkers) fn observe(&mut self, view: &ReplicaView<'_>, life: u32) -> (bool, bool) {
         self.alive = true;
         self.flushed = view.log.recovery_point();
@@ -66,8 +66,8 @@ impl Seen {
         (isr_changed, epochs_changed)
     }
 
-    /// Copies the current log, which starts at `start`. Returns the number of unchanged batches, and the dropped
-    /// batches.
+    /// Updates the checkers' copy of a replica's log from the actual log, which starts at offset `start`. Returns the
+    /// number of unchanged batches, and the dropped batches.
     ///
     /// Logs change only at their ends, so if the old and new log are equal at one index, they are equal before it.
     pub(in crate::checkers) fn take_log(

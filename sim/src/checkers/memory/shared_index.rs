@@ -1,19 +1,20 @@
 //! An index from keys to list positions that forks of the simulation share. The first write after a fork copies only
 //! the last few entries, however large the index is.
 //!
-//! Entries are stored in sorted, immutable, shared runs, and each run is longer than all later ones. New entries stay
-//! unsorted until there are enough for a run. The cost of an insertion or a lookup is logarithmic in the number of
-//! entries.
+//! Entries are stored in sorted, immutable, shared arrays (sorted runs, as in an LSM tree), and each array is longer
+//! than all later ones. New entries stay unsorted until there are enough for an array. The cost of an insertion or a
+//! lookup is logarithmic in the number of entries.
 
 use std::sync::Arc;
 
-/// The number of new entries that are sorted into a run.
+/// The number of new index entries that are collected before they are sorted into an immutable array.
 const RUN: usize = 64;
 
 /// A key, and the position of its element in the list.
 type Entry = (u32, u32);
 
-/// The positions of list elements by key. Positions of removed elements remain, so the caller must check each result.
+/// An index from keys to positions in a list. The positions of removed elements stay in the index, so the caller must
+/// check each result against the list.
 #[derive(Clone, Default, Debug)]
 pub struct SharedIndex {
     runs: Vec<Arc<[Entry]>>,
@@ -42,7 +43,7 @@ impl SharedIndex {
         self.upto = self.upto.min(place);
     }
 
-    /// Returns the positions at which elements with this key are, or were.
+    /// Returns the list positions at which elements with this key are, or were before they were removed.
     pub fn places(&self, key: u32) -> impl Iterator<Item = usize> + '_ {
         let in_runs = self.runs.iter().flat_map(move |run| {
             let first = run.partition_point(|(known, _)| *known < key);

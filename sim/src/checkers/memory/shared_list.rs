@@ -1,23 +1,24 @@
 //! A list that forks of the simulation share. The first write after a fork copies only the last few elements, however
 //! long the list is.
 //!
-//! Elements are stored in immutable, shared chunks of `CHUNK` elements, followed by one open chunk. Nearly all lists of
-//! the checkers grow at the end and are searched by binary search.
+//! Elements are stored in immutable, shared chunks of `CHUNK` elements, followed by one mutable ("open") chunk. Nearly
+//! all lists of the checkers grow at the end and are searched by binary search.
 
 use std::sync::Arc;
 
-/// The number of elements in a closed chunk, and the maximum in the open one. With the reference counts of its `Arc`, a
-/// chunk of 64 would just exceed an allocator size class and use up to a quarter more memory.
+/// The number of elements in a full chunk of a `SharedList`, and the maximum in its last chunk. With the reference
+/// counts of its `Arc`, a chunk of 64 would just exceed an allocator size class and use up to a quarter more memory.
 const CHUNK: usize = 63;
 
 /// A copy-on-write list that is cheap to clone, and to grow and shrink at its end.
 #[derive(Clone, Debug)]
 pub struct SharedList<T> {
-    /// Chunks of exactly [`CHUNK`] elements.
+    /// The full, immutable chunks of the list, each of exactly [`CHUNK`] elements.
     closed: Arc<Vec<Arc<[T]>>>,
-    /// The number of elements in the closed chunks. Cached, because nearly every access needs only the open chunk.
+    /// The number of elements in the full chunks (`closed`). Cached, because nearly every access needs only the last
+    /// chunk (`open`).
     before: usize,
-    /// The last elements. Empty only if the list is empty.
+    /// The last chunk of the list, to which new elements are added. Empty only if the list is empty.
     open: Arc<Vec<T>>,
 }
 
@@ -76,11 +77,11 @@ impl<T: Clone> SharedList<T> {
         closed.iter().flat_map(|chunk| chunk.iter()).skip(of_first).chain(&self.open[skipped..])
     }
 
-    /// Returns the index of the first element for which `before` is false. It must be true for all earlier elements
-    /// only.
+    /// Returns the index of the first element for which the predicate `before` is false, by binary search. The
+    /// predicate must be false for all later elements too.
     #[inline]
     pub fn partition_point(&self, mut before: impl FnMut(&T) -> bool) -> usize {
-        // The result is nearly always among the last few elements.
+        // The element that is searched for is nearly always among the last few of the list.
         let mut open = &self.open[..];
         for _ in 0..4 {
             match open.split_last() {
@@ -116,7 +117,7 @@ impl<T: Clone> SharedList<T> {
             Arc::make_mut(&mut self.open).truncate(length - self.before);
             return;
         }
-        // The open chunk is empty only if the list is.
+        // Keep at least one element in the last chunk (`open`), which may be empty only if the whole list is.
         let chunks = length.saturating_sub(1) / CHUNK;
         let closed = Arc::make_mut(&mut self.closed);
         let open = closed[chunks][..length - chunks * CHUNK].to_vec();
@@ -166,7 +167,7 @@ impl<T: PartialEq> SharedList<T> {
     /// which an earlier call has compared.
     #[inline]
     pub fn share_with(&mut self, other: &SharedList<T>, from: usize) {
-        // A chunk is closed only when the next element is pushed.
+        // A full chunk becomes immutable and shareable only when the next element is pushed.
         let first = from.saturating_sub(1) / CHUNK;
         if first >= self.closed.len().min(other.closed.len()) {
             return;

@@ -1,11 +1,13 @@
-//! The transactions as their applications see them: which send belongs to which transaction, and how each one ended.
+//! The transactions as their applications see them: which `send()` call belongs to which transaction, and how each
+//! transaction ended.
 //!
-//! An application makes its calls in sequence, and its producer processes them in that order. So a send belongs to the
-//! last transaction that was started before it, and a result belongs to the oldest pending call of its kind. A
-//! `beginTransaction()` that throws starts no transaction, so later calls belong to the previous transaction, if there
-//! is one.
+//! An application makes its calls in sequence, and its producer processes them in that order. So a `send()` call
+//! belongs to the last transaction that was started before it, and a result belongs to the oldest pending call of its
+//! kind. A `beginTransaction()` that throws starts no transaction, so later calls belong to the previous transaction,
+//! if there is one.
 //!
-//! The outcome according to the log is computed separately ([`decided`]), and `whole-transaction` compares the two.
+//! The outcome of each transaction according to the markers in the log is computed separately ([`decided`]), and the
+//! `whole-transaction` checker compares the two.
 
 use super::Handed;
 use super::history::History;
@@ -54,13 +56,15 @@ pub struct Transaction {
     pub producer: NodeId,
     /// How the transaction ended, as far as the application knows.
     pub end: End,
-    /// The last offset that was sent in the transaction for each group and partition.
+    /// The last consumer offset that was added to the transaction (`sendOffsetsToTransaction`) for each group and
+    /// partition.
     pub offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
     /// Whether a fault was injected while the transaction was open.
     pub was_struck: bool,
     begun: Moment,
     ended: Option<Moment>,
-    /// The index of the producer's previous transaction, which gets this one's sends if `beginTransaction()` threw.
+    /// The index of the producer's previous transaction, to which this one's records belong if `beginTransaction()`
+    /// threw.
     before: Option<usize>,
     state: Begun,
     /// Whether the application has ended, or its abort of the transaction failed.
@@ -90,12 +94,12 @@ impl Transaction {
     }
 }
 
-/// The application of a transactional producer.
+/// The state of the application that uses a transactional producer: its pending calls and its `transactional.id`.
 #[derive(Clone, Debug)]
 struct Application {
     transactional_id: Arc<str>,
     current: Option<usize>,
-    /// The calls that have not returned, each with its time and the index of its transaction.
+    /// The transaction calls that have not returned, each with its logical time and the index of its transaction.
     calls: VecDeque<(TransactionCall, Moment, Option<usize>)>,
     /// The time at which `initTransactions()` returned, which gave the producer its `transactional.id`.
     since: Option<Moment>,
@@ -114,10 +118,10 @@ pub struct Input {
     pub offset: Offset,
 }
 
-/// The topic and the value of a `transform`'s result record.
+/// The topic and the value of an output record of a consume-transform-produce application.
 type ResultKey = (Topic, String);
 
-/// The input records of `transform` applications, by the topic and the value of their result.
+/// The input records of consume-transform-produce applications, by the topic and the value of their output record.
 pub(in crate::checkers) type Inputs = BTreeMap<ResultKey, BTreeSet<Input>>;
 
 /// All transactions of a run.
@@ -126,13 +130,15 @@ pub struct Transactions {
     applications: Arc<BTreeMap<NodeId, Application>>,
     all: Arc<Vec<Transaction>>,
     of_send: Arc<BTreeMap<SendId, usize>>,
-    /// The last transactional send for each topic and first record name.
+    /// The last transactional `send()` call, by topic and by the name of its first record.
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
-    /// The sends that were made after another producer took over the `transactional.id`, and that producer.
+    /// The `send()` calls that were made after another producer took over the `transactional.id`, each with that
+    /// producer.
     sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
-    /// Inputs that may have a result and need not have one, because their topic or the topic of their result was
-    /// deleted. Each has the number of deletions so far, since a new topic can have the same record at the same offset.
+    /// The input records of consume-transform-produce applications whose output record is optional, because the input
+    /// or output topic was deleted. Each is stored with the number of partition deletions so far, since a new topic can
+    /// have the same record at the same offset.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that have been deleted.
     deletions: u64,
@@ -198,7 +204,7 @@ impl Transactions {
         Transactions { applications: Arc::new(applications.collect()), ..Transactions::default() }
     }
 
-    /// Records a send or a transaction call that an application makes to its producer.
+    /// Records a `send()` call or a transaction call that an application makes to its producer.
     pub(in crate::checkers) fn on_handed(&mut self, producer: NodeId, handed: &Handed) {
         if !self.applications.contains_key(&producer) {
             return;
@@ -284,7 +290,8 @@ impl Transactions {
             let before = effective_index(all, about);
             if before != about {
                 let (end, offsets) = (all[about].end, std::mem::take(&mut all[about].offsets));
-                // Calls since the failed begin apply to the previous transaction, if that one is still open.
+                // Calls made since `beginTransaction()` failed apply to the previous transaction, if that one is still
+                // open.
                 if all[before].end == End::Open {
                     all[before].offsets.extend(offsets);
                     if end == End::Committing {
@@ -306,7 +313,8 @@ impl Transactions {
         transaction.ended = matches!(transaction.end, End::Committed | End::Aborted).then_some(now);
     }
 
-    /// Records that a producer now owns its `transactional.id`. Its owners before time `asked` have lost it.
+    /// Records that a producer now owns its `transactional.id`. Producers that owned the id before time `asked` have
+    /// lost it.
     fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
@@ -332,7 +340,8 @@ impl Transactions {
         }
     }
 
-    /// Records that an application has received an input record, for which it must write `result` to topic `to`.
+    /// Records that a consume-transform-produce application has received an input record, for which it must write the
+    /// output record `result` to topic `to`.
     pub(crate) fn on_input(&mut self, input: Input, to: Topic, result: &str) {
         let inputs = Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default();
         if self.polled_from_deleted.contains(&input.partition) {
@@ -353,7 +362,7 @@ impl Transactions {
         }
     }
 
-    /// Records that a result was written to a deleted topic with this name.
+    /// Records that a consume-transform-produce application wrote an output record to a deleted topic with this name.
     pub(in crate::checkers) fn results_are_deleted(&mut self, topic: Topic) {
         self.delete_inputs(|to, _| to == topic);
     }
@@ -424,19 +433,20 @@ impl Transactions {
         !self.applications.is_empty()
     }
 
-    /// Returns the transaction of a send, if it has one.
+    /// Returns the transaction to which a `send()` call belongs, if any.
     #[inline]
     pub fn of(&self, send: SendId) -> Option<&Transaction> {
         let index = *self.of_send.get(&send)?;
         self.all.get(effective_index(&self.all, index))
     }
 
-    /// Returns the last transactional send to a topic whose first record has this name.
+    /// Returns the last transactional `send()` call to a topic whose first record has this name.
     pub fn named(&self, topic: Topic, record: &RecordName) -> Option<SendId> {
         self.named.get(&(topic, record.clone())).copied()
     }
 
-    /// Returns the producer that had taken over the sender's `transactional.id` at the time of this send, if any.
+    /// Returns the producer that had taken over the sender's `transactional.id` at the time of this `send()` call, if
+    /// any.
     pub fn successor_at(&self, send: SendId) -> Option<NodeId> {
         self.sends_after_takeover.get(&send).copied()
     }
@@ -457,7 +467,8 @@ impl Transactions {
     }
 }
 
-/// Returns `index`, or, if that transaction's `beginTransaction()` threw, the earlier transaction that gets its sends.
+/// Returns `index`, or, if that transaction's `beginTransaction()` threw, the index of the earlier transaction to which
+/// its records belong.
 fn effective_index(all: &[Transaction], mut index: usize) -> usize {
     while all[index].state == Begun::Never
         && let Some(before) = all[index].before

@@ -24,7 +24,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "losses that the settings allow, such as an unclean leader election; records sent with acks=0 or acks=1",
+    excused: "does not apply to: data losses that the settings allow, such as an unclean leader election; \
+         records sent with acks=0 or acks=1",
 };
 
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
@@ -38,9 +39,11 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
         || ghost.committed_with(*offset).is_some()
         || ghost.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
         || ghost.deleted > *offset
-        // After an unclean election the committed log omits the record, but the responding broker does not know that.
+        // After an unclean election the checkers' committed log omits the record, but the acknowledgement is valid if
+        // the responding broker's own high watermark has passed it.
         || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
-        // Or the responding broker has since been deposed, and has truncated the records that it appended as leader.
+        // The acknowledgement is also valid if the responding broker has since been deposed, and has truncated the
+        // records that it appended as leader.
         || ghost.replica_of(*broker).is_some_and(|seen| {
             ghost.cut_at(seen.node, *offset).any(|drop| ghost.is_of_a_deposed_leader(&drop.batch))
         })
@@ -53,8 +56,8 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     });
 }
 
-/// Checks an acknowledgement without an offset. That is valid only with `acks=0`, and in two releases for a duplicate
-/// (rule `forgotten-batch`).
+/// Checks an acknowledgement that has no offset. That is valid only with `acks=0`, and in two releases for a duplicate
+/// batch (the release-dependent rule `forgotten-batch`).
 fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,
@@ -83,7 +86,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
         return;
     }
     let mine = ghost.drops.iter().rev().take_while(|drop| drop.node == change.node && drop.at == context.at);
-    // Records that an operator has deleted may be dropped.
+    // A replica may drop records that an operator has deleted, so those do not count as lost.
     let mine = mine.filter(|drop| drop.batch.last_offset >= ghost.deleted);
     let dropped: Vec<_> = mine.map(|drop| drop.batch).collect();
     for batch in dropped.into_iter().rev() {

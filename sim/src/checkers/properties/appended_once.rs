@@ -24,7 +24,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "batches that the producer has completed or given up on; records that an application sends twice",
+    excused: "does not apply to: batches that the producer has completed or given up on; records that an \
+         application sends twice",
 };
 
 /// The number of preceding batches that a new batch is compared with.
@@ -58,7 +59,7 @@ fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
     bytes(one) == bytes(other)
 }
 
-/// Returns how often a batch is in the log and how often it was sent, if it was sent less often.
+/// Returns how often a batch is in the log and how often it was sent, if it was appended more often than it was sent.
 pub(in crate::checkers) fn problem(
     batch: &BatchInfo,
     log: &Log,

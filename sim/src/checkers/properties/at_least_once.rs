@@ -26,13 +26,14 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "records that are deleted before they are read; records that an application skips with a seek; an offset that a group carries over from a deleted topic",
+    excused: "does not apply to: records that are deleted before they are read; records that an \
+         application skips with a seek; an offset that a group carries over from a deleted topic",
 };
 
 type Key = (Arc<str>, TopicPartition);
 type Held = (Key, Range<i64>);
 
-/// Tracks which records the applications are processing and which they have processed.
+/// Tracks which records the consumer applications are processing and which they have processed.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct AtLeastOnce {
     done: Arc<BTreeMap<Key, Done>>,
@@ -41,7 +42,8 @@ pub(in crate::checkers) struct AtLeastOnce {
     pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
     /// The groups and partitions whose records were polled or processed since the last check of commits.
     touched: Arc<BTreeSet<Key>>,
-    /// The partitions that have the name of a deleted one, and the highest position that each group has polled in them.
+    /// The partitions whose topic was deleted and may be created again, and the highest position that each group has
+    /// polled in the new topic.
     recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
 }
 
@@ -81,7 +83,8 @@ impl AtLeastOnce {
             } else if !held
                 .any(|(of, held)| *of == key && held.start < records.end && records.start < held.end)
             {
-                // The application has finished records of the deleted topic.
+                // The records that the application has processed came from the deleted topic, so they do not count for
+                // the new one.
                 return;
             }
         }
@@ -144,7 +147,8 @@ impl AtLeastOnce {
         }
     }
 
-    /// Checks the partitions in which a group has committed, polled or processed records since the last call.
+    /// Checks that no group has committed past an unprocessed record, in the partitions in which a group has committed,
+    /// polled or processed records since the last call.
     pub(in crate::checkers) fn on_commits(
         &mut self,
         groups: &GroupsSeen,
@@ -165,8 +169,8 @@ impl AtLeastOnce {
         behind.iter().for_each(|key| self.check(key, groups, history, context));
     }
 
-    /// Excuses the records that a member has skipped with a seek, if it has not polled from its new position yet. It
-    /// can commit that position before it does.
+    /// Marks the records that a group member has skipped with a seek as processed, if it has not polled from its new
+    /// position yet. The member can commit that position before it polls.
     fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
         for (node, partition) in self.pending_seeks.iter().filter(|(_, partition)| *partition == key.1) {
             let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
@@ -186,8 +190,8 @@ impl AtLeastOnce {
             return;
         };
         if let Some(polled_to) = self.recreated.get(partition) {
-            // An offset of the deleted topic is either removed by the coordinator, or beyond what the group has polled
-            // in the new topic.
+            // Ignore an offset that was committed for the deleted topic: it is either removed by the coordinator, or
+            // beyond what the group has polled in the new topic.
             let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
             if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
                 return;
@@ -212,7 +216,7 @@ impl AtLeastOnce {
                      processed {which}, and none will."
             );
             context.find(&INFO, ghost, Offset(start), || vec![line]);
-            // Mark the gap as processed, so that it is reported only once.
+            // Mark the skipped offsets as processed, so that they are reported only once.
             Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(gap);
         }
     }

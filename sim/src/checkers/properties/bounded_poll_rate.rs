@@ -24,20 +24,20 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "consumers without a group",
+    excused: "does not apply to consumers without a group",
 };
 
-/// The limit on loop iterations per second, which costs a tenth of a CPU or more. A consumer that blocks correctly
-/// needs about ten. The limit tolerates a few milliseconds of spinning between the end of a wait and the awaited
-/// response.
+/// The limit on iterations per second of the loop inside `poll`. That many cost a tenth of a CPU or more, while a
+/// consumer that blocks correctly needs about ten. The limit tolerates a few milliseconds of spinning between the end
+/// of a wait and the awaited response.
 const MAX_ITERATIONS_PER_SECOND: u64 = 10_000;
 const SECOND: Micros = Micros(1_000_000);
 
-/// The number of idle loop iterations of each consumer.
+/// For each consumer, the number of iterations of the loop inside `poll` in which it received nothing.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Iterations>>);
 
-/// The iterations of one consumer's loop in a window that started less than a second ago.
+/// The iterations of one consumer's `poll` loop in a time window that started less than a second ago.
 #[derive(Copy, Clone, Default, Debug)]
 struct Iterations {
     since: Time,
@@ -45,7 +45,7 @@ struct Iterations {
 }
 
 impl Iterations {
-    /// Adds `turns` iterations at time `now`. Returns whether the limit is exceeded.
+    /// Adds `turns` iterations of the `poll` loop at time `now`. Returns whether the limit per second is exceeded.
     fn add(&mut self, turns: u64, now: Time) -> bool {
         if now >= self.since + SECOND {
             *self = Iterations { since: now, count: 0 };
@@ -56,7 +56,7 @@ impl Iterations {
 }
 
 impl BoundedPollRate {
-    /// Counts `turns` loop iterations in which a process made no progress.
+    /// Counts `turns` iterations of a consumer's `poll` loop in which it received nothing.
     pub(in crate::checkers) fn on_turns(
         &mut self,
         node: NodeId,

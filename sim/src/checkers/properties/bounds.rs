@@ -15,7 +15,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a replica that has received no partition state from the controller since its broker started",
+    excused: "does not apply to a replica that has received no partition state from the controller since \
+         its broker started",
 };
 
 #[inline]
@@ -31,7 +32,8 @@ pub(in crate::checkers) fn on_change(
     context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
 }
 
-/// Returns a description of the replica's offsets that are out of order, if any.
+/// Describes how a replica violates log start offset <= high watermark <= log end offset, or recovery point <= log end
+/// offset, if it does.
 #[inline]
 pub(in crate::checkers) fn problem(view: &ReplicaView<'_>) -> Option<String> {
     let (start, end) = (view.log.start_offset(), view.log.end_offset());

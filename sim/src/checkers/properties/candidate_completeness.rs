@@ -21,8 +21,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "losses that the settings allow; a broker that has lost records, from its restart until the \
-         controller contacts it; a replica that a completed reassignment removes",
+    excused: "does not apply to: data losses that the settings allow; a broker that has lost records, from \
+         its restart until the controller contacts it; a replica that a completed reassignment \
+         removes",
 };
 
 /// The maximum number of missing records that a report names.

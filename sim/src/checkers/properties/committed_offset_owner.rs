@@ -20,10 +20,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a member that owned the partition when it sent the commit",
+    excused: "does not apply to a member that owned the partition when it sent the commit",
 };
 
-/// Checks a successful offset commit when the consumer receives the response.
+/// Checks that a consumer owned the partition for which it has committed an offset, when it receives the successful
+/// response.
 #[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
@@ -86,7 +87,8 @@ mod tests {
         for (partition, appended_at, client, foreign) in [
             (partition, 10, "consumer-2", false),
             (partition, 10, "consumer-1", true),
-            // This commit was made in the previous generation.
+            // This offset commit was made in the group's previous generation, so it is not checked against the current
+            // owners.
             (partition, 9, "consumer-1", false),
             (TopicPartition::new("t", 1), 10, "consumer-2", true),
         ] {

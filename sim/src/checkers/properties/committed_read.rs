@@ -1,6 +1,6 @@
 //! `committed-read`: a `read_committed` consumer receives no record that the producing application did not commit.
 //!
-//! The checker goes by the application's calls, not by the markers in the log. A delayed record that arrives after its
+//! The checker uses the application's calls, not the markers in the log. A delayed record that arrives after its
 //! transaction was aborted may be committed with the next transaction (KAFKA-14562), and a delayed commit or abort may
 //! be applied to the next transaction (KAFKA-17754). While `commitTransaction()` has not returned, or after it threw,
 //! either outcome is correct.
@@ -31,7 +31,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "a transaction whose commitTransaction() has not returned, or threw an exception",
+    excused: "does not apply to a transaction whose commitTransaction() has not returned, or threw an \
+         exception",
 };
 
 /// Returns whether the node is a consumer with `isolation.level=read_committed`.
@@ -79,12 +80,13 @@ pub(in crate::checkers) fn finish(written: &Written, context: &mut Context<'_>) 
     }
 }
 
-/// Returns whether a send belongs to a transaction that must not be visible as committed.
+/// Returns whether a sent record belongs to a transaction that `read_committed` consumers must not see.
 pub(in crate::checkers) fn is_unwanted(send: &Send, ledger: &Ledger) -> bool {
     ledger.transactions.of(send.id).is_some_and(|transaction| !transaction.may_count())
 }
 
-/// Returns a send in this batch that must not be visible as committed, if there is one.
+/// Returns a `send()` call whose records are in this batch although `read_committed` consumers must not see them, if
+/// there is one.
 pub(in crate::checkers) fn unwanted<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
@@ -93,7 +95,7 @@ pub(in crate::checkers) fn unwanted<'a>(
     sends_in(partition, batch, ledger).find(|send| is_unwanted(send, ledger))
 }
 
-/// Returns the sends that can be identified in this transactional batch.
+/// Returns the `send()` calls whose records can be identified in this transactional batch.
 fn sends_in<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
@@ -105,8 +107,8 @@ fn sends_in<'a>(
         let send = ledger.transactions.named(partition.topic, &name)?;
         (ledger.times_sent(partition.topic, &name) == 1).then(|| ledger.get(send))?
     });
-    // A delayed record may occupy the offset that was acknowledged for another send, so named sends are matched by
-    // name.
+    // A delayed record may occupy the offset that was acknowledged for another record, so records that have a name are
+    // matched by name rather than by offset.
     let is_nameless = |send: &&Send| !send.is_named();
     told.into_iter().filter(is_nameless).chain(named)
 }

@@ -14,7 +14,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "losses that the settings allow, such as an unclean leader election",
+    excused: "does not apply to data losses that the settings allow, such as an unclean leader election",
 };
 
 /// Reports records that were lost while the fetch response that contains them was in flight.

@@ -23,12 +23,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "processing that takes longer than 30 seconds; partitions without a leader; a group without a \
-         coordinator or without a running application; a member that has processed all records of its \
-         partition; a `transform` whose output topic is deleted",
+    excused: "does not apply to: processing that takes longer than 30 seconds; partitions without a \
+         leader; a group without a coordinator or without a running application; a member that has \
+         processed all records of its partition; a `transform` whose output topic is deleted",
 };
 
-/// How long a group may lag in a partition without committing a new offset.
+/// How long a group may lag in a partition without committing a new offset before `consumer-progress` is violated.
 const MAX_STALL: Micros = Micros(30_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {

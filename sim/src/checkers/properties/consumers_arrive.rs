@@ -20,7 +20,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "partitions without a leader; a consumer that knows no running broker, whose group has no coordinator, or whose application has ended; a `transform` whose output topic is deleted",
+    excused: "does not apply to: partitions without a leader; a consumer that knows no running broker, \
+         whose group has no coordinator, or whose application has ended; a `transform` whose output \
+         topic is deleted",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -30,7 +32,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if knows_nobody(NodeId(index as u16), nodes) {
             continue;
         }
-        // A member without a coordinator may wait forever for a commit, and one whose `poll` threw has stopped reading.
+        // A group member without a coordinator may wait forever for an offset commit, and a member whose `poll` threw
+        // has stopped reading.
         let stays = |member: &Member| {
             member.application.has_ended()
                 || writes_to_deleted_topic(member.membership.group(), history, context)

@@ -18,10 +18,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a commit that was lost together with the log",
+    excused: "does not apply to a commit that was lost together with the log",
 };
 
-/// Checks the loaded offsets if a change of this replica has made its broker the coordinator of the partition's groups.
+/// If a change of this replica has made its broker a group coordinator, checks that the broker has loaded every
+/// committed offset in its log.
 pub(in crate::checkers) fn on_mark(
     node: NodeId,
     partition: TopicPartition,
@@ -68,7 +69,8 @@ mod tests {
             (Some(3), 7, true),
             (Some(7), 7, false),
             (Some(8), 7, false),
-            // These commits are not in the log: they were lost or deleted.
+            // These offset commits are not in the log, because they were lost or deleted, so the coordinator need not
+            // know them.
             (None, 10, false),
             (None, 1, false),
         ] {

@@ -4,8 +4,8 @@
 //! failed only if none of its attempts had an unknown outcome. A record is visible if a consumer received it, or if it
 //! is below the current leader's high watermark at the end of the run.
 //!
-//! No simulated release and no rule setting violates this property, because the list contains only errors that every
-//! release returns before it appends. The unit tests violate it with hand-made logs.
+//! This property holds in every simulated release and with every value of the release-dependent rules, because the list
+//! contains only errors that every release returns before it appends. The unit tests violate it with hand-made logs.
 //!
 //! A record is identified by its first value, so unnamed records and records that the application sent again are not
 //! checked.
@@ -32,10 +32,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "sends for which any attempt had an unknown outcome",
+    excused: "does not apply to records for which any produce attempt had an unknown outcome",
 };
 
-/// The sends that definitely failed, by partition and record name.
+/// The `send()` calls that failed with an error that guarantees that nothing was written, by partition and record name.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DefiniteError {
     refused: Arc<BTreeMap<TopicPartition, BTreeMap<RecordName, SendId>>>,
@@ -78,7 +78,7 @@ pub(in crate::checkers) fn is_refused(
     refused: &BTreeMap<RecordName, SendId>,
     ledger: &Ledger,
 ) -> Option<RecordName> {
-    // Several sends may share a batch.
+    // Check every record of the batch, because several `send()` calls may share a batch.
     let mut records = batch.records().map_while(Result::ok);
     let (name, send) =
         records.find_map(|record| refused.get_key_value(&RecordName::of(record.value.as_deref())))?;
@@ -87,7 +87,7 @@ pub(in crate::checkers) fn is_refused(
     (!acked && ledger.times_sent(partition.topic, name) == 1).then(|| name.clone())
 }
 
-/// Checks the leaders' logs at the end of the run.
+/// Checks at the end of the run that no leader has committed a record whose `send()` definitely failed.
 pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };

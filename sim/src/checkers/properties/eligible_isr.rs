@@ -4,7 +4,7 @@
 //! that the follower is shutting down. Up to 3.2 such a follower rejoins the ISR, and may be elected just as it stops.
 //! Since 3.3 the controller rejects the ISR change (KIP-841).
 //!
-//! The checker uses what the controller knows when the partition state is written. Left out: a follower that has
+//! The checker uses what the controller knows when the partition state is written. Not checked: a follower that has
 //! restarted since its fetch (the broker epochs of KIP-903 are checked only in KRaft mode).
 
 use super::history::{CommittedLog, StateChange};
@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-841",
-    excused: "before 3.3; while there is no controller",
+    excused: "not checked before 3.3, or while there is no controller",
 };
 
 pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &CommittedLog, context: &mut Context<'_>) {

@@ -20,7 +20,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "deleted records; the entry of an epoch without records may be at the log end or at the start of the next epoch",
+    excused: "not checked for deleted records; the cache entry of a leader epoch without records may be at \
+         the log end or at the start of the next epoch",
 };
 
 pub(in crate::checkers) fn on_change(
@@ -49,7 +50,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// Describes a leader that did not add its epoch to its epoch cache when it was elected, in releases that do so.
+/// Describes the violation if a leader did not add its epoch to its leader epoch cache when it was elected, in releases
+/// whose leaders should do so.
 fn missing_leader_epoch(
     change: &Change,
     view: &ReplicaView<'_>,
@@ -83,9 +85,9 @@ pub(in crate::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -> Option<(O
     ))
 }
 
-/// Describes the first problem with the epochs of a replica's log, in the batches from index `from` on. The cache is
-/// not checked below `deleted`: a deletion trims it immediately, and a crash may restore the records but not the
-/// entries.
+/// Describes the first problem with the leader epochs of a replica's log, in the batches from index `from` on. The
+/// epoch cache is not checked below offset `deleted`: DeleteRecords trims the cache immediately, and a crash may
+/// restore the records but not the cache entries.
 pub(in crate::checkers) fn problem(
     view: &ReplicaView<'_>,
     from: usize,

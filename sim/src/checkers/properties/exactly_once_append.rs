@@ -1,8 +1,8 @@
 //! `exactly-once-append`: a batch that a producer sends is committed at most once, even if it is retried.
 //!
 //! A batch that is retried after a lost response has the same records, timestamps and CRC as the first attempt. So two
-//! committed batches with equal content are one send that was appended twice. (A record that the *application* sends
-//! again is a new send with a new timestamp, and Kafka does not deduplicate it.)
+//! committed batches with equal content are one batch that was appended twice. (A record that the *application* sends
+//! again is a new record with a new timestamp, and Kafka does not deduplicate it.)
 //!
 //! The property is checked for idempotent producers, and for all producers if a scenario names it. An idempotent
 //! producer may give a batch a new sequence number, and so a new CRC, before a retry. It remembers all CRCs of the
@@ -24,7 +24,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "KIP-98, by default from 3.0.1 on",
-    excused: "a producer that retries without idempotence (unless the scenario enables this property)",
+    excused: "does not apply to a producer that retries without idempotence (unless the scenario enables \
+         this property)",
 };
 
 #[inline]
@@ -56,7 +57,8 @@ fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 
-/// Like `problem`, for a batch that an idempotent producer has not completed. Also matches the batch's earlier CRCs.
+/// Returns the offsets of the original and the duplicate like `problem` does, for a batch that an idempotent producer
+/// has not completed. Also matches the CRCs that the batch had before it got new sequence numbers.
 fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {

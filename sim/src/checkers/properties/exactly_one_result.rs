@@ -25,15 +25,17 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "losses in the logs of coordinators; results that were lost or deleted, or whose partition has no leader; the missing result of an input from a deleted topic",
+    excused: "does not apply to: data losses in the logs of coordinators; results that were lost or \
+         deleted, or whose partition has no leader; the missing result of an input from a deleted \
+         topic",
 };
 
-/// The result records that share one value.
+/// The output records of a consume-transform-produce application that have the same value.
 #[derive(Default)]
 struct Results {
-    /// The partition and offset of each committed result.
+    /// The partition and offset of each committed output record.
     committed: Vec<(TopicPartition, Offset)>,
-    /// The number of results whose transaction has no marker yet.
+    /// The number of output records whose transaction has no marker yet.
     open: usize,
 }
 
@@ -92,7 +94,8 @@ fn has_all_records(ghost: &CommittedLog) -> bool {
     has_start && ghost.lost.is_empty() && ghost.declared().is_none()
 }
 
-/// Returns the offset that the input's group has committed for the input's partition.
+/// Returns the offset that a consume-transform-produce application's group has committed for the partition of an input
+/// record.
 fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
     let offsets_partition = led_offsets_partition(history, nodes, &input.group)?;
     let coordinator =

@@ -19,7 +19,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "records that were sent before the takeover",
+    excused: "does not apply to records that were sent before the takeover",
 };
 
 #[inline]

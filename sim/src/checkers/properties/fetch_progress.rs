@@ -20,11 +20,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a consumer that cannot reach its leader; partitions without a leader, or without anything to read",
+    excused: "does not apply to: a consumer that cannot reach its leader; partitions without a leader, or \
+         without anything to read",
 };
 
-/// The number of failed fetches that counts as stuck. One or two can result from a killed broker or a broken
-/// connection.
+/// The number of failed fetches of one offset after which a consumer counts as stuck. One or two can result from a
+/// killed broker or a broken connection.
 const STUCK_AFTER_FETCHES: u32 = 3;
 
 /// Returns whether a consumer at `position` is stuck, given the number of its failed fetches of that offset.

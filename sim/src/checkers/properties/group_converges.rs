@@ -18,10 +18,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a group whose members change in the last 15 seconds; a group without a coordinator; a `transform` whose output topic is deleted",
+    excused: "does not apply to: a group whose members change in the last 15 seconds; a group without a \
+         coordinator; a `transform` whose output topic is deleted",
 };
 
-/// How long the last generation must have lasted at the end of the run.
+/// How long a group's last generation must have lasted at the end of the run for the group to count as stable.
 const MIN_STABLE_TIME: Micros = Micros(15_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {

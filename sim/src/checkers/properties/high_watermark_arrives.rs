@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "from 3.7 on, partitions whose ISR is smaller than min.insync.replicas",
+    excused: "from 3.7 on, not checked for partitions whose ISR is smaller than min.insync.replicas",
 };
 
 /// The time allowed for followers to learn the high watermark. A follower learns it from its next fetch response, which
@@ -48,7 +48,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             context.find(&INFO, ghost, follower.high_watermark, || vec![line]);
         }
         let Some((leader, end)) = stalled_leader(ghost) else { continue };
-        // In releases that check `min-isr-high-watermark`, an ISR below the minimum stops the high watermark.
+        // In releases that have the invariant `min-isr-high-watermark`, the high watermark does not advance while the
+        // ISR is smaller than `min.insync.replicas`.
         let is_too_small = is_below_minimum(ghost, context.nodes);
         if is_too_small && context.in_force(&min_isr_high_watermark::INFO) {
             continue;

@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "none within one leader epoch",
+    excused: "no exceptions within one leader epoch",
 };
 
 #[inline]

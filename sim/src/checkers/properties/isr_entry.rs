@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 0, 1),
     source: "KAFKA-7128",
-    excused: "ISR members that the controller sets when it elects the leader",
+    excused: "does not apply to ISR members that the controller sets when it elects the leader",
 };
 
 #[inline]

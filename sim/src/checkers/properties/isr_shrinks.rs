@@ -1,9 +1,9 @@
 //! `isr-shrinks`: a follower that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.
 //!
 //! The leader checks for lagging followers every half of that time. If a follower has not reached the log end offset
-//! that the leader had at some moment, it was last caught up before that moment. The first lag check more than the
-//! allowed time later must therefore propose an ISR without it. The checker samples a new such moment whenever the
-//! follower reaches the previous one, and allows one extra lag check.
+//! that the leader had at time T, it was last caught up before T. The first lag check more than the allowed time after
+//! T must therefore propose an ISR without it. The checker samples a new time and log end offset whenever the follower
+//! reaches the previous offset, and allows one extra lag check.
 //!
 //! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
 //! leader whose clock was changed is not checked.
@@ -25,7 +25,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
     source: "KIP-497; before that, the leader blocks on ZooKeeper during its lag check",
-    excused: "while another change of the ISR is pending; a leader whose wall clock was changed",
+    excused: "not checked while another change of the ISR is pending, or for a leader whose wall clock was \
+         changed",
 };
 
 /// A log end offset of the leader that an ISR member has yet to reach, and the time at which the leader had it.

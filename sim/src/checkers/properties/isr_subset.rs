@@ -5,9 +5,9 @@
 //! first writes the new assignment and then removes the added replicas from the ISR (`updateCurrentReassignment` in
 //! `KafkaController`). Such a replica counts as assigned until it has left the ISR.
 //!
-//! No simulated release and no rule setting violates this property: every writer of an ISR takes the members from an
-//! assignment, and makes its write conditional on the version of the partition state that came with that assignment.
-//! The unit tests violate it with hand-made states.
+//! This property holds in every simulated release and with every value of the release-dependent rules: every writer of
+//! an ISR takes the members from an assignment, and makes its write conditional on the version of the partition state
+//! that came with that assignment. The unit tests violate it with hand-made states.
 
 use super::history::{CommittedLog, StateSeen};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -23,10 +23,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "replicas that a reassignment adds or removes",
+    excused: "does not apply to replicas that a reassignment adds or removes",
 };
 
-/// Checks a new partition state. `added` lists the replicas that a reassignment adds, or added before it was cancelled.
+/// Checks that a new partition state's ISR has only assigned replicas and includes the leader. `added` lists the
+/// replicas that a reassignment adds, or added before it was cancelled.
 pub(in crate::checkers) fn on_state(ghost: &CommittedLog, added: &[BrokerId], context: &mut Context<'_>) {
     let Some((who, why)) = ghost.state.as_ref().and_then(|state| problem(state, added)) else { return };
     let name = match context.nodes.broker_node(who) {

@@ -17,15 +17,16 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "losses that the settings allow, such as an unclean leader election",
+    excused: "does not apply to data losses that the settings allow, such as an unclean leader election",
 };
 
-/// Checks a new partition state. Returns the committed batches that the current leader lacks.
+/// Checks the current leader's log after the partition's state has changed. Returns the committed batches that it
+/// lacks.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
     check(ghost, context)
 }
 
-/// Checks a change of a replica. Returns the committed batches that the current leader lacks.
+/// Checks the current leader's log after a replica has changed. Returns the committed batches that it lacks.
 #[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,

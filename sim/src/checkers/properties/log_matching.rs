@@ -14,11 +14,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "replicas that have not rejoined the ISR after a loss that the settings allow (unclean leader \
-         election, power loss)",
+    excused: "does not apply to replicas that have not rejoined the ISR after a loss that the settings \
+         allow (unclean leader election, power loss)",
 };
 
-/// Compares the replicas again after an allowed loss, because the ISR then determines which replicas are compared.
+/// Compares the replicas' logs again when the partition's state changes after a data loss that the settings allow,
+/// because the ISR then determines which replicas are compared.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if ghost.has_declared_loss() {
         (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
@@ -34,7 +35,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     check(change.index, ghost, context);
 }
 
-/// Compares a replica with all others.
+/// Compares a replica's log with the logs of all other replicas, below both high watermarks.
 fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     for other in 0..ghost.replicas.len() {
         if other == index || !comparable(ghost, index) || !comparable(ghost, other) {
@@ -60,8 +61,8 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     }
 }
 
-/// Returns whether a replica's log may be compared. After an allowed loss, a returning replica may still have to
-/// truncate the lost records, so it is compared only once it is in the ISR.
+/// Returns whether a replica's log must match those of the other replicas. After a data loss that the settings allow, a
+/// returning replica may still have to truncate the lost records, so it is compared only once it is in the ISR.
 pub(in crate::checkers) fn comparable(ghost: &CommittedLog, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))

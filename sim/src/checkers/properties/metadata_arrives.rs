@@ -18,7 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "clusters with ZooKeeper; fewer running controllers than a majority",
+    excused: "not checked in clusters with ZooKeeper, or when fewer than a majority of the controllers are \
+         running",
 };
 
 /// The time allowed for a metadata change to reach the brokers. Until 4.0 a change reaches them only with the next
@@ -63,7 +64,8 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
 }
 
 /// Returns whether a broker's metadata image equals the committed image. Settings of a deleted topic that the broker
-/// still has (rule `deleted-settings`) are ignored: they have no effect unless a topic of that name exists again.
+/// still has (the release-dependent rule `deleted-settings`) are ignored: they have no effect unless a topic of that
+/// name exists again.
 fn is_current(image: &MetadataImage, committed: &MetadataImage) -> bool {
     let mut image = image.clone();
     let exists = |name: &str| committed.topic_ids.contains_key(&Topic::new(name));

@@ -1,4 +1,4 @@
-//! The checked properties, one in each file.
+//! The properties that the simulator checks (guarantees, invariants and liveness conditions), one in each file.
 
 pub(in crate::checkers) mod acked_durable;
 pub(in crate::checkers) mod appended_once;

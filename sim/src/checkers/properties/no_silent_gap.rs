@@ -29,7 +29,8 @@ use kafka::log::partition_log::BatchInfo;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The end of the line that is added to a report if the gap is at the beginning of a recreated topic.
+/// The end of the sentence that is added to a violation's report if the consumer skipped the first records of a
+/// recreated topic.
 pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic with the same name.";
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -42,8 +43,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-320",
-    excused: "seeks; records below the log start offset; a record that replaces another of the same leader \
-         epoch after a power loss that the settings do not protect against",
+    excused: "does not apply to: seeks; records below the log start offset; a record that replaces another \
+         of the same leader epoch after a power loss that the settings do not protect against",
 };
 
 /// The read position of every consumer in every partition.
@@ -61,9 +62,10 @@ struct Reader {
     position: Offset,
     /// The batches that the consumer received, in offset order.
     reads: SharedList<Read>,
-    /// The half-open offset ranges that the position moved over without returning records.
+    /// The half-open offset ranges that the consumer's position moved over without `poll` returning records.
     passed: Vec<(Offset, Offset)>,
-    /// The loss count ([`CommittedLog::rewrites`]) and leader epoch when the reads were last compared with the committed log.
+    /// How often the partition had lost committed batches ([`CommittedLog::rewrites`]), and the leader epoch, when the
+    /// consumer's reads were last compared with the committed batches.
     compared: (u32, LeaderEpoch),
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -81,7 +83,7 @@ impl NoSilentGap {
         }
     }
 
-    /// Forgets the positions of a process that has started or ended.
+    /// Forgets the read positions of a consumer whose process has started or ended.
     pub(in crate::checkers) fn on_process_event(&mut self, node: NodeId) {
         self.forget(node, None);
     }
@@ -213,7 +215,8 @@ impl Reader {
         let begin = self.start.max(ghost.deleted);
         let mut skipped = None;
         let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
-        // Logs that agree at one offset agree below it. After a loss, though, lost batches may lie between kept ones.
+        // Logs that agree at one offset normally agree below it. After a data loss, though, lost batches may lie
+        // between batches that were kept.
         let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
             let batch = &ghost.committed.get(index).expect("the index is below the length").batch;
@@ -261,15 +264,16 @@ pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &CommittedLo
         .is_some_and(|old| (old.batch.crc, old.batch.epoch) == (header.crc, header.partition_leader_epoch))
 }
 
-/// Returns whether the record at `gap` replaced a record of the same leader epoch after an allowed power loss. A
-/// consumer cannot tell the two records apart by offset and epoch.
+/// Returns whether the record at offset `gap` replaced a record of the same leader epoch, after a power loss that the
+/// settings do not protect against. A consumer cannot distinguish the two records by offset and epoch.
 fn is_reused_in_same_epoch(gap: Offset, ghost: &CommittedLog) -> bool {
     let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
     ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
 }
 
-/// Returns whether the node is a `read_committed` consumer. This checker cannot tell which records it rightly skips.
+/// Returns whether the node is a `read_committed` consumer. The `no-silent-gap` checker cannot determine which records
+/// such a consumer is right to skip.
 pub(in crate::checkers) fn reads_committed(nodes: &Nodes, node: NodeId) -> bool {
     let process = nodes.slots.get(usize::from(node.0)).map(|slot| &*slot.process);
     matches!(process, Some(Process::Consumer(consumer)) if consumer.reads_committed())

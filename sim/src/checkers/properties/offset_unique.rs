@@ -17,7 +17,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "losses that the settings allow, such as an unclean leader election; records that an operator has deleted",
+    excused: "does not apply to: data losses that the settings allow, such as an unclean leader election; \
+         records that an operator has deleted",
 };
 
 /// Checks a poll or an acknowledgement. Returns an offset at which an earlier read returned a different record, even if
@@ -56,7 +57,7 @@ pub(in crate::checkers) fn on_delivery(
     differs
 }
 
-/// Reports a violation if two sends are acknowledged with the same offset of the same batch.
+/// Reports a violation if two different `send()` calls are acknowledged with the same offset of the same batch.
 fn acked_twice(
     send: SendId,
     partition: TopicPartition,
@@ -86,7 +87,7 @@ fn acked_twice(
 }
 
 fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &mut Context<'_>) {
-    // If the record that was read first was lost in an allowed way, its offset may be reused.
+    // If the record that was read first was lost in a way that the settings allow, its offset may be reused.
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
     let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));

@@ -25,8 +25,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a process that was replaced and does not know it yet; after a loss of the coordinator's \
-         records that the settings allow",
+    excused: "not checked for a process that was replaced and does not know it yet, or after a loss of the \
+         coordinator's records that the settings allow",
 };
 
 type Name = Arc<str>;
@@ -36,7 +36,8 @@ type Name = Arc<str>;
 pub(in crate::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
-    /// Checks a static member that has received its assignment or has been fenced.
+    /// Checks that the coordinator has the newest process as the member for a `group.instance.id`, after a static
+    /// member has received its assignment or has been fenced.
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,
@@ -94,7 +95,8 @@ impl OneMemberPerInstance {
     }
 }
 
-/// Returns whether the coordinator's member id, `counted`, is older than `own`. An id that is not in `ids` is newer.
+/// Returns whether the member id that the coordinator has (`counted`) is older than the process's own (`own`). An id
+/// that is not in the list of past ids (`ids`) counts as newer.
 fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
     let place = |id: &Name| ids.iter().rposition(|known| known == id);
     counted.and_then(place) < place(own) && counted.is_some_and(|counted| place(counted).is_some())

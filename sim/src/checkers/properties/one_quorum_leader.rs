@@ -18,8 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",
-    excused: "clusters with ZooKeeper; when so many controllers have lost records from disk that the rest \
-         are not a majority",
+    excused: "not checked in clusters with ZooKeeper, or when so many controllers have lost records from \
+         disk that the rest are not a majority",
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
@@ -31,7 +31,7 @@ pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, 
         leading.epoch,
         name(other)
     );
-    // Passing the epoch as the offset reports each epoch once.
+    // Violations are deduplicated by offset, so passing the epoch as the offset reports each epoch only once.
     context.find_in(&INFO, MetadataLog::partition(), Offset(i64::from(leading.epoch.0)), || vec![line]);
 }
 

@@ -23,7 +23,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "none",
 };
 
-/// Checks the controller request that a broker has just applied.
+/// Checks that the controller request that a broker has just applied was not meant for an earlier incarnation of the
+/// broker.
 pub(in crate::checkers) fn on_order(
     node: NodeId,
     broker: &Broker,

@@ -19,8 +19,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "records that were lost in a power loss that the settings do not protect against; a replica \
-         that was deleted",
+    excused: "does not apply to: records that were lost in a power loss that the settings do not protect \
+         against; a replica that was deleted",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
@@ -31,13 +31,15 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     for index in from..ghost.replicas[change.index].batches.len() {
         let batches = &ghost.replicas[change.index].batches;
         let link = link(batches, index, change.node);
-        // The search is fast: nearly every batch is new at the leader, and among the last few at a follower.
+        // This search is fast, because nearly every batch is new at the leader, and among the last few known batches at
+        // a follower.
         let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
         let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
         match known {
             None => ghost.links.insert(place, link),
             Some(known) if agree(&known, &link) => {}
-            // An operator deleted the preceding batch. A replica that has not learned of that may have a different one.
+            // An operator deleted the preceding batch. A replica that has not learned of the deletion may have a
+            // different preceding batch.
             Some(known) if known.batch == link.batch && key(&link.batch).0 <= ghost.deleted => {}
             // A leader that lost its log in a power loss leads the same epoch again and reuses the offsets. So does a
             // broker whose replica was deleted and that then receives a delayed request to lead: it has no newer epoch
@@ -73,7 +75,8 @@ pub(in crate::checkers) fn link(batches: &Log, index: usize, node: NodeId) -> Li
     Link { batch, before: before.map(|before| (before.epoch, before.crc)), node }
 }
 
-/// Returns whether two links with the same offset and epoch agree. The first batch of a log matches any predecessor.
+/// Returns whether two batches with the same offset and leader epoch are equal and have equal preceding batches. The
+/// first batch of a log matches any predecessor.
 pub(in crate::checkers) fn agree(one: &Link, two: &Link) -> bool {
     one.batch == two.batch && (one.before.is_none() || two.before.is_none() || one.before == two.before)
 }

@@ -1,6 +1,7 @@
 //! `producer-order`: a partition stores the records of one producer in the order in which they were sent.
 //!
-//! The checker uses the acknowledgements: of two acknowledged sends, the earlier one must have the lower offset.
+//! The checker uses the acknowledgements: of two acknowledged records, the one that was sent first must have the lower
+//! offset.
 
 use super::history::{CommittedLog, History, Log, find};
 use super::ledger::Ledger;
@@ -20,8 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a producer without idempotence that retries and has several requests in flight (unless the \
-         scenario enables this property)",
+    excused: "does not apply to a producer without idempotence that retries and has several requests in \
+         flight (unless the scenario enables this property)",
 };
 
 pub(in crate::checkers) fn on_delivery(
@@ -35,7 +36,8 @@ pub(in crate::checkers) fn on_delivery(
         return;
     }
     let ghost = history.ghost_mut(*partition);
-    // Send ids increase across all producers, so a new entry belongs at or near the end.
+    // `SendId`s increase across all producers, so a newly acknowledged record belongs at or near the end of the sorted
+    // list.
     let place = ghost.sent.partition_point(|(_, known, _)| known < send);
     let same = |(producer, _, _): &(NodeId, SendId, Offset)| *producer == node;
     let before = (0..place).rev().filter_map(|index| ghost.sent.get(index).copied()).find(same);
@@ -64,17 +66,20 @@ pub(in crate::checkers) fn on_delivery(
     }
 }
 
-/// `CommittedLog::sent` is pruned whenever its length reaches a multiple of this number.
+/// The list of acknowledged records (`CommittedLog::sent`) is pruned whenever its length reaches a multiple of this
+/// number.
 const PRUNE_EVERY: usize = 128;
 
-/// Prunes `CommittedLog::sent`. Any future acknowledgement is for a producer's oldest pending send or a later one, so of the
-/// sends before that only the last can still be compared with it.
+/// Removes the acknowledged records that the order check no longer needs from `CommittedLog::sent`. Any future
+/// acknowledgement is for a producer's oldest pending record or a later one, so of the records before that only the
+/// last is needed for comparison.
 fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
         first_open.entry(send.producer).or_insert(send.id);
-        // Stop early, because there may be very many pending sends.
+        // Stop once each producer's oldest pending `send()` call is found, because there may be very many pending
+        // calls.
         if first_open.len() == producers.len() {
             break;
         }
@@ -91,7 +96,7 @@ fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     ghost.sent = ghost.sent.iter().filter(is_of_use).copied().collect();
 }
 
-/// Returns whether some replica's log contains the batches of both sends.
+/// Returns whether some replica's log contains the batches of both `send()` calls.
 fn are_in_one_log(one: SendId, two: SendId, ghost: &CommittedLog, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
@@ -109,7 +114,8 @@ mod tests {
 
     #[test]
     fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {
-        // Producer 1 sends the odd ids and producer 2 the even ids. Only send 6 is still pending.
+        // Producer 1 makes the `send()` calls with odd ids and producer 2 those with even ids. Only call 6 is still
+        // pending.
         let partition = TopicPartition::new("orders", 0);
         let (mut ghost, mut ledger) = (CommittedLog::new(partition), Ledger::default());
         for id in 1..10 {

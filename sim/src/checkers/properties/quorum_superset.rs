@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
     source: "KIP-497",
-    excused: "before 2.7, where the leader writes the ISR itself and waits for the write",
+    excused: "not checked before 2.7, where the leader writes the ISR itself and waits for the write",
 };
 
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {

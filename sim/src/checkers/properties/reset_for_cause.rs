@@ -24,7 +24,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "positions that the application has set; partitions with deleted records; positions in a deleted topic",
+    excused: "does not apply to: positions that the application has set; partitions with deleted records; \
+         positions in a deleted topic",
 };
 
 /// The position of every consumer that has received records, by partition.
@@ -40,7 +41,8 @@ pub(in crate::checkers) struct Reader {
     pub position: Offset,
     /// The base offset and CRC of the last batch that the consumer received.
     pub last: (Offset, u32),
-    /// Whether some leader has lacked that batch or the position since then, which justifies a reset.
+    /// Whether some leader has lacked the consumer's last batch or its position since the consumer received that batch,
+    /// which justifies a position reset.
     pub has_cause: bool,
 }
 
@@ -56,14 +58,14 @@ impl ResetForCause {
         }
     }
 
-    /// Forgets the positions of a process that has started or ended.
+    /// Forgets the read positions of a consumer whose process has started or ended.
     pub(in crate::checkers) fn on_process_event(&mut self, node: NodeId) {
         if self.readers.keys().any(|(by, _)| *by == node) {
             Arc::make_mut(&mut self.readers).retain(|(by, _), _| *by != node);
         }
     }
 
-    /// Forgets the positions in a deleted partition, which may be reset.
+    /// Forgets the consumers' positions in a deleted partition, because resetting them is not a violation.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.readers).retain(|(_, of), _| *of != partition);
     }
@@ -75,8 +77,8 @@ impl ResetForCause {
         }
     }
 
-    /// Records which positions may be reset after a replica has changed its role, truncated or raised its log start
-    /// offset.
+    /// Records which consumer positions may be reset without a violation, after a replica has changed its role,
+    /// truncated its log or raised its log start offset.
     #[inline]
     pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &CommittedLog) {
         let moved = change.role_changed || change.cut || change.start_rose;
@@ -137,7 +139,8 @@ impl ResetForCause {
     }
 }
 
-/// Returns whether a reset of this consumer from offset `from` is unjustified.
+/// Returns whether resetting this consumer's position from offset `from` is a violation, because the position was valid
+/// on every leader.
 pub(in crate::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
     reader.position == from && !reader.has_cause
 }

@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 0, 0),
     source: "KAFKA-3968",
-    excused: "a damaged disk; records that were truncated or deleted on purpose",
+    excused: "does not apply to: a damaged disk; records that were truncated or deleted on purpose",
 };
 
 #[inline]

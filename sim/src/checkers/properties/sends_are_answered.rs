@@ -1,4 +1,4 @@
-//! `sends-are-answered`: once the cluster is stable, every send has been acknowledged or has failed.
+//! `sends-are-answered`: once the cluster is stable, every `send()` call has been acknowledged or has failed.
 
 use super::excuse::{is_below_minimum, knows_nobody};
 use super::history::{CommittedLog, History};
@@ -16,17 +16,18 @@ use std::collections::BTreeSet;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::sends_are_answered as usize,
     name: "sends-are-answered",
-    claim: "at the end of the run every send of a running producer is acknowledged or has failed",
-    broken: "a send never completes",
+    claim: "at the end of the run every send() call of a running producer is acknowledged or has failed",
+    broken: "a producer's send() is never acknowledged and never fails",
     also_called: "Progress of writes",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to a \
-         partition whose ISR is smaller than min.insync.replicas, because up to 2.0 a producer may retry \
-         forever; transactional sends while a transaction coordinator cannot write, a partition has no \
-         leader, or a partition that receives transaction markers has too small an ISR; sends that wait \
-         up to max.block.ms for the metadata of a deleted topic",
+    excused: "does not apply to: a producer that knows no running broker; a producer that has stopped; \
+         records sent with acks=all to a partition whose ISR is smaller than min.insync.replicas, \
+         because up to 2.0 a producer may retry forever; transactional send() calls while a \
+         transaction coordinator cannot write, a partition has no leader, or a partition that \
+         receives transaction markers has too small an ISR; send() calls that wait up to max.block.ms \
+         for the metadata of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -37,11 +38,12 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
                 .sends()
                 .any(|send| send.partition == ghost.partition && ledger.transactions.of(send.id).is_some())
     };
-    // A marker is written with acks=all, and the coordinator retries it for as long as it gets NOT_ENOUGH_REPLICAS.
+    // A transaction marker is written with acks=all, and the coordinator retries it for as long as it gets
+    // NOT_ENOUGH_REPLICAS.
     let refuses_markers = |ghost: &CommittedLog| is_below_minimum(ghost, nodes) && gets_markers(ghost);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
-        // `send()` blocks for a deleted topic, and the later sends of the same producer wait for that call.
+        // `send()` blocks for a deleted topic, and later `send()` calls of the same producer wait for that call.
         if history.is_being_deleted(send.partition.topic, nodes) {
             blocked.insert(send.producer);
         }
@@ -55,7 +57,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if send.acks == Acks::All && is_below_minimum(ghost, nodes) {
             continue;
         }
-        // A transactional send needs its coordinator to end the previous transaction and to add the partition first.
+        // A transactional `send()` can complete only after the coordinator has ended the previous transaction and added
+        // the partition.
         let can_end =
             || history.ghosts().all(|ghost| ghost.current_leader().is_some() && !refuses_markers(ghost));
         if ledger.transactions.of(send.id).is_some() && !(coordinators_can_write(history, nodes) && can_end())

@@ -22,7 +22,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a member that was removed or has missed a generation, and does not know it yet",
+    excused: "does not apply to a member that was removed or has missed a generation, and does not know it \
+         yet",
 };
 
 /// Checks that no other member owns any partition of a member that has just received its assignment.

@@ -20,8 +20,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a transaction that a running application still has open; clusters in which a transaction \
-         coordinator cannot write",
+    excused: "does not apply to: a transaction that a running application still has open; clusters in \
+         which a transaction coordinator cannot write",
 };
 
 /// Returns whether every partition of `__transaction_state` has a leader and a large enough ISR.

@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "none within one leader epoch",
+    excused: "no exceptions within one leader epoch",
 };
 
 /// The last stable offset of each leader, stored only while it is below the high watermark.
@@ -40,7 +40,7 @@ impl StableOffsetMonotone {
         self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
     }
 
-    /// Checks `now`, the new last stable offset of the changed replica, against its previous one.
+    /// Checks that a leader's new last stable offset (`now`) is not lower than its previous one.
     #[inline]
     pub(in crate::checkers) fn on_offset(
         &mut self,

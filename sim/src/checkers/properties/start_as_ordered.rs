@@ -1,7 +1,7 @@
 //! `start-as-ordered`: no log start offset exceeds the offset up to which an operator has deleted records.
 //!
-//! A log start offset rises only through DeleteRecords, or when a follower adopts its leader's. Left out: retention by
-//! time and size.
+//! A log start offset rises only through DeleteRecords, or when a follower adopts its leader's. Retention by time and
+//! size is not simulated.
 
 use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-107",
-    excused: "while a broker that has lost records has not caught up again",
+    excused: "not checked while a broker that has lost records has not caught up again",
 };
 
 #[inline]

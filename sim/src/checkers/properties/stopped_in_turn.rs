@@ -19,7 +19,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 6, 0),
     source: "KIP-570",
-    excused: "a topic that is being deleted",
+    excused: "does not apply to a topic that is being deleted",
 };
 
 /// A replica that was deleted by a StopReplica request that it should have rejected as stale.
@@ -43,8 +43,8 @@ pub(in crate::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut C
     });
 }
 
-/// Returns whether a replica in leader epoch `own` should have rejected its deletion. `out` is the last epoch in which
-/// it was unassigned or being removed.
+/// Returns whether a replica in leader epoch `own` should have rejected the StopReplica request that deleted it. `out`
+/// is the last leader epoch in which it was not an assigned replica, or was being removed.
 pub(in crate::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
     own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
 }

@@ -24,7 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(4, 0, 0),
     source: "KAFKA-18106",
-    excused: "clusters with ZooKeeper",
+    excused: "not checked in clusters with ZooKeeper",
 };
 
 /// The fenced brokers that were in an ISR at the last check.
@@ -65,7 +65,8 @@ impl UnfencedIsr {
             let node = context.nodes.broker_node(*member);
             let name = node.map_or(format!("broker {member}"), |node| context.nodes.name(node).to_owned());
             let epoch = agreed.partition_state(*partition).map_or(0, |(state, _)| state.leader_epoch.0);
-            // Passing the leader epoch as the offset reports each epoch once.
+            // Violations are deduplicated by offset, so passing the leader epoch as the offset reports each epoch only
+            // once.
             context.find_in(&INFO, ghost.partition, Offset(i64::from(epoch)), || {
                 vec![format!("{partition}: {name} is fenced, but is still in the ISR.")]
             });

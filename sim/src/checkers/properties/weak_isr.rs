@@ -17,8 +17,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 1, 0),
     source: "KIP-320",
-    excused: "losses that the settings allow; a member that has lost records, until it is in the ISR again \
-         with every committed record",
+    excused: "does not apply to: data losses that the settings allow; a member that has lost records, \
+         until it is in the ISR again with every committed record",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
@@ -42,7 +42,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     }
 }
 
-/// Compares every leader with every member of its ISR. Called when a replica that had lost records is complete again.
+/// Compares every leader's log with the log of every member of its ISR. Called when a replica that had lost records has
+/// all committed records again.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
@@ -64,7 +65,7 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
         return;
     }
     let differs = first_missing(&leads.batches, &follows.batches, from.max(ghost.deleted), limit);
-    // A difference that is allowed for now must be checked again later.
+    // If the logs differ at an offset whose loss the settings currently allow, compare them again from there later.
     let upto = differs.filter(|offset| ghost.declared_at(*offset).is_some());
     ghost.weakly_matched.set(pair, upto.unwrap_or(limit));
     let Some(offset) = differs else { return };
@@ -82,14 +83,15 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
     });
 }
 
-/// Returns whether other replicas were allowed to lose the leader's batch at `offset`, as when the leader is deposed.
+/// Returns whether the settings allowed other replicas to lose the leader's batch at `offset`, as when the leader is
+/// deposed.
 pub(in crate::checkers) fn is_declared(ghost: &CommittedLog, leader: &Seen, offset: Offset) -> bool {
     let Some(batch) = find(&leader.batches, offset) else { return false };
     ghost.excuse(batch).is_some()
         || ghost.lost.iter().any(|(old, declared)| declared.is_some() && old.batch == *batch)
 }
 
-/// Returns whether the property applies to this leader and this member.
+/// Returns whether `weak-isr` requires this ISR member's log to match this leader's.
 pub(in crate::checkers) fn applies(ghost: &CommittedLog, leader: usize, member: usize) -> bool {
     let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
     leads.role == Role::Leader
@@ -101,7 +103,8 @@ pub(in crate::checkers) fn applies(ghost: &CommittedLog, leader: usize, member: 
         && !ghost.has_left_since(follows, leads)
 }
 
-/// Returns the first offset in `[from, limit)` at which `here` has a batch and `there` has none, or a different one.
+/// Returns the first offset in `[from, limit)` at which the log `here` has a batch and the log `there` has none, or a
+/// different one.
 pub(in crate::checkers) fn first_missing(
     here: &Log,
     there: &Log,

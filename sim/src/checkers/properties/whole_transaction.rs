@@ -31,8 +31,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "losses that the settings allow; offsets of groups whose members also commit outside \
-         transactions; records and offsets of a deleted topic",
+    excused: "does not apply to: data losses that the settings allow; offsets of groups whose members also \
+         commit outside transactions; records and offsets of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(
@@ -54,7 +54,7 @@ pub(in crate::checkers) fn finish(
         );
         context.find(&INFO, ghost, batch.base_offset, || vec![line]);
     }
-    // A commit outside a transaction may have replaced the offset of a transaction.
+    // An offset commit outside a transaction may have replaced an offset that a transaction committed.
     if consumed.commits == 0 && consumed.failed_commits.is_empty() && !has_lost_anything(history) {
         offsets(history, context);
     }
@@ -111,7 +111,8 @@ fn waits(group: &Group, partition: TopicPartition) -> bool {
     group.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
 }
 
-/// Returns the offset of the last committed transaction, if the group's stored offset is not a possible outcome.
+/// Returns the consumer offset that the last committed transaction sent, if no possible outcome of the transactions
+/// explains the group's stored offset.
 pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {

@@ -48,7 +48,7 @@ fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
 
 #[test]
 fn records_rewritten_below_the_position_are_a_gap() {
-    // The consumer has read a, b and c. Then b and c were lost, and x, y and z were committed from offset 1 on.
+    // The consumer has read records a, b and c. Then b and c were lost, and x, y and z were committed from offset 1 on.
     let rewritten = || {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         assert_eq!(small.deliver(5, &polled(0, "a0 b0 c0", 3)), [""; 0]);
@@ -97,7 +97,7 @@ fn a_definitely_failed_record_must_not_be_read() {
         (true, 1, "m", true),
         (false, 1, "m", false),
         (true, 1, "n", false),
-        // The application has sent the record again, and the consumer reads the second send.
+        // The application has sent the record again, and the consumer reads the second copy.
         (true, 2, "m", false),
     ] {
         let mut small = Small::new(["a0", "a0", "a0"], 0, 1).commit("a0");

@@ -1,4 +1,4 @@
-//! Tests of which missing records count as lost: deleted records, allowed losses and power losses.
+//! Tests of which missing records count as lost: deleted records, losses that the settings allow, and power losses.
 
 use super::*;
 
@@ -58,7 +58,7 @@ fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
         assert_eq!(of_a(&small), Fate::Kept, "the request alone deletes nothing");
         (1..=3).for_each(|node| small.ghost().forget(NodeId(node), Time(9000)));
         assert_eq!(of_a(&small), fate);
-        // The test's ZooKeeper is empty, so the partition counts as gone from it.
+        // The test's ZooKeeper is empty, so the partition counts as deleted from ZooKeeper.
         let gone = small.history.end_deleted(&small.nodes);
         assert_eq!(gone, if ordered { vec![partition()] } else { vec![] });
         gone.into_iter().for_each(|partition| small.ledger.topic_is_deleted(partition));
@@ -80,7 +80,8 @@ fn an_allowed_loss_is_not_a_violation() {
 
 #[test]
 fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
-    // A record is committed under one min.insync.replicas, and lost with one machine's page cache under another.
+    // A record is committed with one value of min.insync.replicas, and lost with one machine's page cache after the
+    // value may have changed.
     for (then, now, broken) in [(1, 1, false), (2, 2, true), (1, 2, false), (2, 1, true)] {
         let small = || {
             let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
@@ -106,7 +107,7 @@ fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
 
 #[test]
 fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
-    // `b` was on one machine, which lost it. That is allowed with min.insync.replicas=1, but not with 2.
+    // Record `b` was on one machine, which lost it. That is allowed with min.insync.replicas=1, but not with 2.
     for (minimum, expected) in [(1, Some("power-loss")), (2, None)] {
         let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 2);
         small.ghost().min_insync_replicas = minimum;
@@ -132,7 +133,7 @@ fn lost() -> Fate {
 
 #[test]
 fn the_audit_searches_the_logs_for_unacknowledged_records() {
-    // Neither `m` nor `n` was acknowledged. The leader's log has only `m`.
+    // Neither record `m` nor record `n` was acknowledged. The leader's log has only `m`.
     let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 1);
     small.send(1, "m");
     small.send(2, "n");
@@ -148,7 +149,8 @@ fn the_audit_searches_the_logs_for_unacknowledged_records() {
 
 #[test]
 fn a_duplicate_is_the_same_record_at_another_offset() {
-    // `b` was acknowledged at offset 1, which every replica has dropped. A retry is at offset 2, or in no log.
+    // Record `b` was acknowledged at offset 1, and every replica has dropped that copy. A copy from a producer retry is
+    // at offset 2, or in no log.
     for (log_now, fate) in [("a0 c1 b1", Fate::Duplicate(Offset(2))), ("a0 c1", lost())] {
         let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
         small.send(1, "b");

@@ -1,4 +1,4 @@
-//! Tests of the checkers of single transitions: a restart, a controller request, a position reset.
+//! Tests of the checkers that inspect a single state transition: a restart, a controller request, a position reset.
 
 use super::*;
 use crate::checkers::history::Deletion;
@@ -12,7 +12,8 @@ fn a_restart_keeps_the_records_that_are_safely_on_disk() {
         let lost = restart_keeps::first_lost(dropped, Offset(safe), Offset(start));
         lost.map_or(-1, |batch| batch.base_offset.0)
     };
-    // Each case has the end of the safe records, the new log start offset, and the first lost offset.
+    // Each test case lists the offset below which records must survive a restart, the log start offset after the
+    // restart, and the first offset that is expected to be reported as lost (-1 for none).
     for (safe, start, lost) in [(4, 0, 1), (2, 0, 1), (1, 0, -1), (4, 2, 2), (4, 4, -1)] {
         assert_eq!(first(safe, start), lost, "{safe} {start}");
     }
@@ -37,7 +38,8 @@ fn a_controller_request_for_an_older_broker_epoch_is_a_violation() {
 
 #[test]
 fn a_reassigned_replica_must_not_be_deleted_by_a_stale_request() {
-    // Each case has the replica's leader epoch, and the last epoch in which the replica was unassigned.
+    // Each test case lists the replica's leader epoch, the last epoch in which the replica was not assigned, and
+    // whether its deletion is a violation.
     for (own, out, untimely) in
         [(3, Some(4), false), (4, Some(4), false), (5, Some(4), true), (0, None, true), (-1, None, false)]
     {
@@ -88,8 +90,8 @@ fn a_valid_position_must_not_be_reset() {
     let first = Delivery::PositionReset { partition: partition(), from: None, to: Offset(0) };
     assert_eq!(small().deliver(5, &first), [""; 0], "the consumer had no position");
 
-    // A reset is justified by a leader that has a shorter log, different records, or has deleted the batch that was
-    // read.
+    // A consumer's position may be reset if a leader has a shorter log, has different records, or has deleted the batch
+    // that the consumer read.
     for (log_of_2, start) in [("a0 b0", 0), ("a0 b0 x1 y1", 0), ("a0 b0 c0 d0", 3)] {
         let mut small = small();
         let seen = &mut small.ghost().replicas[1];

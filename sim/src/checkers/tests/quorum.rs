@@ -61,7 +61,7 @@ fn committed_metadata() {
     // The third record, c, was never committed, so the new leader may lack it.
     assert_eq!(quorum.leads(2, 2, true, "a1 b1 d2", None), [""; 0]);
     assert_eq!(quorum.leads(3, 3, true, "a1 e3", None), ["committed-metadata"]);
-    // The loss is reported once, because the committed log then follows the new leader.
+    // The lost record is reported only once, because the checkers then take the new leader's log as the committed log.
     assert_eq!(quorum.leads(1, 4, true, "a1 e3 f4", None), [""; 0]);
     // A different record at the offset of a committed record is a loss too.
     assert_eq!(quorum.leads(1, 4, false, "a1 e3 f4", Some(3)), [""; 0]);
@@ -72,7 +72,7 @@ fn committed_metadata() {
 fn quorum_high_watermark() {
     let mut quorum = Quorum::new();
     assert_eq!(quorum.leads(1, 1, true, "a1 b1 c1", Some(3)), [""; 0]);
-    // A new leader has no high watermark at first, and then a higher one.
+    // A new quorum leader has no high watermark at first, and then a higher one than its predecessor.
     assert_eq!(quorum.leads(2, 2, true, "a1 b1 c1 d2", None), [""; 0]);
     assert_eq!(quorum.leads(2, 2, false, "a1 b1 c1 d2", Some(4)), [""; 0]);
     assert_eq!(quorum.leads(2, 2, false, "a1 b1 c1 d2", Some(3)), ["quorum-high-watermark"]);

@@ -77,7 +77,7 @@ fn an_uncommitted_record_must_not_be_read_as_committed() {
         (Some(TransactionCommand::Abort), true, true),
         (Some(TransactionCommand::Abort), false, true),
         (Some(TransactionCommand::Commit), true, false),
-        // The commit threw, so the outcome is unknown.
+        // `commitTransaction()` threw, so the transaction's outcome is unknown.
         (Some(TransactionCommand::Commit), false, false),
     ] {
         let mut small = small();
@@ -135,7 +135,8 @@ fn the_offsets_of_the_last_committed_transaction_must_be_stored() {
         small.calls(PRODUCER, sent(offset), true);
         small.calls(PRODUCER, last, works);
     }
-    // The begin fails and the previous transaction is already ending, so offset 50 belongs to no transaction.
+    // `beginTransaction()` fails and the previous transaction is already ending, so offset 50 belongs to no
+    // transaction.
     small.calls(PRODUCER, TransactionCommand::Begin, false);
     small.calls(PRODUCER, sent(50), false);
     let key = ("g".into(), partition());
