@@ -592,7 +592,7 @@ fn every_property_is_listed_once_and_says_what_it_claims() {
 
 #[test]
 fn exactly_once_append() {
-    // The same batch committed at two offsets is a violation. Three different batches are not.
+    // Committing one batch at two offsets is a violation. Three different batches are not.
     let mut small = Small::new(["a0 b0 a0", "a0 b0 a0", "a0 b0 a0"], 0, 3).commit("a0 b0 a0");
     small.ledger.once_for_all = true;
     assert_eq!(small.change(1, |change| change.committed_from = 2), ["exactly-once-append"]);

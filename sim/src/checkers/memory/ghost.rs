@@ -222,8 +222,7 @@ pub struct CommittedLog {
     /// For each broker, the last leader epoch in which it was not an assigned replica of this partition, or was being
     /// removed.
     pub out: Vec<(BrokerId, LeaderEpoch)>,
-    /// The replica that a stale StopReplica request has just deleted. Kept until the `stopped-in-turn` checker reports
-    /// it.
+    /// The replica that a stale StopReplica request has just deleted, until the `stopped-in-turn` checker reports it.
     pub untimely: Option<Untimely>,
     /// For each ISR member, an earlier log end offset of its leader that it must reach within
     /// `replica.lag.time.max.ms`, for the `isr-shrinks` check.
