@@ -1,7 +1,7 @@
 //! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
 //! terminal.
 //!
-//! Each trial is single-threaded and has its own host, so trials can run in parallel. Only this module and
+//! Each trial is single-threaded and has its own simulated cluster, so trials can run in parallel. Only this module and
 //! `processors.rs` start threads.
 
 use crate::shrink::Progress;
@@ -166,7 +166,7 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// Creates a meter for a search with the time limit `budget`.
+    /// Creates the progress display for a shrinking search with the time limit `budget`.
     pub fn new(budget: Duration) -> Meter {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         bar.set_style(spinner());

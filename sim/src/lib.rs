@@ -8,8 +8,8 @@
 //! 2. [`checkers`] has the properties and the auditor. [`trace`] prints stories and tables.
 //! 3. [`mod@scenario`] parses, validates and runs scenario files, and reports their results. [`recording`] compares
 //!    recordings of real clusters with the simulator. [`cli`] is the command line.
-//! 4. [`mod@explore`] runs random trials. [`why`] explains why a plan fails and what would fix it. [`shrink`] finds the
-//!    smallest scenario with the same failure. [`museum`] is the catalogue of Kafka bugs that random trials find.
+//! 4. [`mod@explore`] runs random trials. [`why`] explains why a scenario fails and what would fix it. [`shrink`] finds
+//!    the smallest scenario with the same failure. [`museum`] is the catalogue of Kafka bugs that random trials find.
 //! 5. [`upgrade`] reports how two releases differ. [`view`] renders a run as an HTML page or as data.
 //! 6. [`playground`] handles requests from a browser.
 //! 7. [`library`] has the two functions for using Trial in your own tests.

@@ -5,7 +5,7 @@ use crate::scenario::run::Budget;
 use crate::scenario::words::Span;
 use kafka::time::Micros;
 
-/// A limit, as the documentation lists it.
+/// A size limit for scenarios, as the documentation lists it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Limit {
     /// The quantity that is limited.

@@ -1,4 +1,4 @@
-//! The names of records, as used in scenario files, conditions, checkers, stories and tables.
+//! The names of records, as used in scenario files, conditions, checkers and printed output.
 //!
 //! A record's value is its name if the value is text of 1 to [`LONGEST`] characters without control characters. An
 //! author who writes `"value": "größte Überweisung €"` therefore finds exactly that text in the story. Other records
@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The maximum number of characters in a record name.
 pub const LONGEST: usize = 24;
 
-/// How a record is referred to in stories and verdicts.
+/// How a record is referred to in the printed story and the result of a run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RecordName {
     /// The record is named by its value, which the scenario's author chose.

@@ -1,8 +1,9 @@
 //! `tracing` output for debugging the simulator: the kernel and the network log every event, in virtual time, with a
 //! span per node.
 //!
-//! It is enabled by `trial --log FILTER`, or by `RUST_LOG` in tests. Stories and checkers never read it, and it never
-//! changes the hash. When it is off, an event costs one read of a static, and nothing is formatted.
+//! It is enabled by `trial --log FILTER`, or by `RUST_LOG` in tests. The printed story of a run and the checkers never
+//! read it, and it never changes the hash. When it is off, an event costs one read of a static, and nothing is
+//! formatted.
 //!
 //! | target          | level | what                                              |
 //! |-----------------|-------|---------------------------------------------------|
@@ -87,7 +88,7 @@ mod printed {
             .with_timer(VirtualTime)
             .with_ansi(false)
             // The run must continue if the log's pipe is closed or its disk is full. Reporting the error to the same
-            // stream would end it.
+            // stream would end the run.
             .log_internal_errors(false)
             .with_writer(writer)
             .finish())

@@ -79,7 +79,7 @@ impl Count {
     fn in_words(&self, unreadable: usize) -> String {
         let mut text = format!("{} equal", self.equal + self.by_race);
         if self.by_race > 0 {
-            text += &format!(" ({} after forcing a race)", self.by_race);
+            text += &format!(" ({} after forcing the outcome of a race)", self.by_race);
         }
         text += &format!(", {} differ", self.differ);
         for (count, what) in

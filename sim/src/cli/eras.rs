@@ -82,7 +82,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     }
     out.notes(ready);
     out.warnings(&results[0].warnings());
-    let table = jobs::with_spinner("finding the deciding rules", || era_table(ready, &results));
+    let table = jobs::with_spinner("finding the rules that change the result", || era_table(ready, &results));
     out.text(&table);
     let mut total = Outcome::AsExpected;
     for result in &results {
@@ -180,7 +180,7 @@ fn rule_changes(wanted: &str) -> String {
             let rule = plain.map_or_else(|| (*rule).to_owned(), |plain| format!("{rule} ({plain})"));
             let info = &rules[index];
             let known = info.values.iter().find(|known| known.name == *value);
-            let known = known.expect("a rule has the values it lists");
+            let known = known.expect("a release rule's value is in its list of values");
             let about = known.about.trim();
             let about = match old {
                 None => {

@@ -104,7 +104,7 @@ fn leader_killed(brokers: u32) -> Value {
 /// Returns the scenario template for an incident during steady traffic.
 fn with_traffic(incident: Incident, brokers: u32) -> Value {
     let all: Vec<String> = (0..brokers).map(|id| format!("broker-{id}")).collect();
-    let (first, others) = all.split_first().expect("there are brokers");
+    let (first, others) = all.split_first().expect("a cluster has at least one broker");
     let (title, steps) = match incident {
         Incident::BrokerKilled | Incident::ControllerKilled => (
             "The controller is killed while records are produced",
@@ -156,7 +156,7 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
     };
     let is_outage = incident == Incident::PowerFailure;
     let is_of_controller = matches!(incident, Incident::BrokerKilled | Incident::ControllerKilled);
-    let Value::Array(incident) = steps else { unreachable!("steps are a list") };
+    let Value::Array(incident) = steps else { unreachable!("the steps of a template are a JSON array") };
     let before = [
         json!({ "workload": { "to": "orders", "every": "20ms", "for": "1m", "by": "producer-1" } }),
         json!({ "run_for": "10s" }),

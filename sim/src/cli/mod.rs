@@ -2,8 +2,8 @@
 //!
 //! Exit codes: 0 as expected, 1 a result differs from the expected one or a property is violated, 2 bad input or output
 //! cannot be written, 130 stopped by Ctrl-C before any failure. All output goes through `out`, which uses colours only
-//! on a terminal and tolerates a closed pipe. Runs execute in `jobs`, on worker threads, each trial in its own host.
-//! Real clocks and progress bars stay outside the simulation.
+//! on a terminal and tolerates a closed pipe. Runs execute in `jobs`, on worker threads, each trial with its own
+//! simulated cluster. Real clocks and progress bars stay outside the simulation.
 
 mod args;
 mod compare;

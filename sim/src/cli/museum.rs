@@ -211,7 +211,7 @@ impl Session<'_> {
         let fingerprint = self.fingerprint(wing, release);
         let (rung, was_stale) = book.continued(wing, release, &fingerprint);
         if was_stale && self.arguments.format == MuseumFormat::Text {
-            out.line(&format!("{release}: the stored counts are stale; counting restarts from zero"));
+            out.line(&format!("{release}: the stored trial counts are stale; counting restarts from zero"));
         }
         try_again(rung, release);
         let from = rung.trials;

@@ -53,7 +53,10 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let result = run(false, None)?;
     if let Some(hash) = expected {
-        assert_eq!(result.hash, hash, "a realised plan must have the same hash as the original plan");
+        assert_eq!(
+            result.hash, hash,
+            "rerunning the executed steps must give the hash of the generated scenario"
+        );
     }
     if arguments.until.is_some_and(|event| event > result.events) {
         return Err(Problem::new(format!(

@@ -179,7 +179,7 @@ fn story(
                 out.line("");
                 out.text(&table(&rows, &[1]));
                 let Err(aborted) = run_trial(ready, era, seed, true) else {
-                    unreachable!("recording a run does not change it")
+                    unreachable!("a run must behave the same when its events are recorded")
                 };
                 out.line("");
                 return Err(report_abort(arguments, ready, *aborted, out));
@@ -347,7 +347,7 @@ fn list(
             0 if is_compared => vec!["all as expected".to_owned()],
             0 => vec!["no promise was broken".to_owned()],
             many if is_compared => vec![format!("{many} NOT AS EXPECTED")],
-            many => vec![format!("{many} WITH A BROKEN PROMISE, or not reached")],
+            many => vec![format!("{many} WITH A BROKEN PROMISE, or with a step not reached")],
         };
         if elsewhere > 0 {
             end.push(format!("{elsewhere} NOT AS IN THE FILE"));

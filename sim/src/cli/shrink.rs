@@ -23,7 +23,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 /// The message printed after the first Ctrl-C.
-const STOPPED: &str = "stopped: the smallest scenario so far is run in every era and with several seeds, then written. \
+const STOPPED: &str = "stopped: the smallest scenario so far is run in every release and with several seeds, then written. \
                        Press Ctrl-C again to exit without it.\n";
 
 /// Runs `trial shrink`.
@@ -54,7 +54,7 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let (saved, run) = shrunk.saved;
     lines.push(format!(
-        "{} tries in {:.1} s, forks saved {} % of the events{spent}",
+        "{} tries in {:.1} s, saved states avoided {} % of the events{spent}",
         shrunk.tries,
         meter.elapsed().as_secs_f64(),
         saved * 100 / (saved + run).max(1)

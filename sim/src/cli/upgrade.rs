@@ -85,7 +85,9 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
-    let found = jobs::with_spinner("finding the deciding rules", || decisive::differences(&ready, &both));
+    let found = jobs::with_spinner("finding the rules that change the result", || {
+        decisive::differences(&ready, &both)
+    });
     // Even if both releases have the same violations and losses, the client statistics may differ.
     let events = both[0].events.max(both[1].events);
     let of_clients = || {

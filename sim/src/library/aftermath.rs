@@ -29,7 +29,7 @@ use std::path::{Path, PathBuf};
 /// The default number of candidates that the shrinker tries. They take a few seconds.
 pub const TRIES: u64 = 400;
 
-/// The number of story lines in a failure report.
+/// The number of lines from the run's printed story that a failure report includes.
 const LAST: usize = 30;
 
 /// Defines the methods that all checks share: `shrink`, `found` and `check`. `$remark` returns an optional message to
@@ -71,7 +71,7 @@ pub(super) use failing;
 
 /// Why a check did not pass.
 pub enum Failed {
-    /// The check's parameters are invalid: an unknown profile, era or property, or a file that is not a scenario.
+    /// The check's parameters are invalid: an unknown profile, release or property, or a file that is not a scenario.
     BadInput(Box<Problem>),
     /// A run failed.
     Run(Box<Finding>),
@@ -106,7 +106,7 @@ pub struct Finding {
     pub hash: u64,
     /// The command that reproduces the run.
     pub line: String,
-    /// The scenario that was run, with the run's result as its verdict.
+    /// The scenario that was run, with the run's result stored as its expected result.
     pub scenario: Scenario,
     /// The smallest scenario with the same failure that the shrinker found within its tries.
     pub shrunk: Option<Box<Shrunk>>,
@@ -121,7 +121,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// A failed run, before it is written and shrunk.
+/// A failed run, before its scenario is written to a file and shrunk.
 pub(super) struct FailedRun {
     /// The start of the report: what was checked and how it failed. May have several lines.
     pub heading: String,
@@ -159,7 +159,7 @@ impl Aftermath {
         problem.help(format!("the check is defined at {}", self.caller))
     }
 
-    /// Writes and shrinks a failed run, and builds its report.
+    /// Writes the scenario of a failed run to a file, shrinks it, and builds the failure report.
     pub fn of(&self, broken: FailedRun) -> Finding {
         let FailedRun { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
             broken;
@@ -224,7 +224,8 @@ impl Aftermath {
     }
 }
 
-/// Returns the last lines of the story up to the first violation, or an empty string if the scenario cannot be rerun.
+/// Returns the last lines of the run's printed story up to the first violation, or an empty string if the scenario
+/// cannot be rerun.
 fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let Ok(ready) = ValidScenario::of(scenario.clone(), "found") else { return String::new() };
     let Some(era) = ready.eras.iter().find(|known| known.release == era.release) else {
@@ -242,7 +243,7 @@ fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let mut until = |world: &World| first.is_none_or(|event| world.events() <= event);
     let Ok(told) = run_watched(&ready, era, seed, true, &mut until) else { return String::new() };
     let story = report::story(&ready, &told, Zoom::Story, false);
-    // Leave out the audit of records, which follows the events.
+    // Leave out the table with the final state of every record, which is printed after the events.
     let lines: Vec<&str> = story.lines().take_while(|line| !line.starts_with("── audit")).collect();
     let left_out = lines.len().saturating_sub(LAST);
     let mut text = String::new();

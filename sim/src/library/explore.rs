@@ -41,9 +41,9 @@ pub struct ExploreCheck {
 /// The results of all trials.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// The counts of violations by property, the declared losses, and the coverage.
+    /// The counts of violations by property, the data losses that Kafka's settings permit, and the coverage.
     pub summary: Summary,
-    /// The trials that fail, with the realised plan of each.
+    /// The trials that fail, each with a scenario of the steps that actually ran.
     pub failing: Vec<Outcome>,
 }
 
@@ -69,7 +69,7 @@ impl ExploreCheck {
         self
     }
 
-    /// Overrides one rule of the release. `trial eras --list` lists the rules.
+    /// Overrides one release-dependent rule of behaviour. `trial eras --list` lists the rules.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
         self
@@ -81,8 +81,8 @@ impl ExploreCheck {
         self
     }
 
-    /// Gives a setting the same value in every plan, instead of a random one. Examples of names: `min.insync.replicas`,
-    /// `acks`, `broker-1.log.flush.interval.messages`.
+    /// Gives a setting the same value in every generated scenario, instead of a random one. Examples of names:
+    /// `min.insync.replicas`, `acks`, `broker-1.log.flush.interval.messages`.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
         self.settings.push((setting.to_owned(), value.to_owned()));
         self
@@ -95,8 +95,8 @@ impl ExploreCheck {
         self
     }
 
-    /// Fails the check even if a trial fails only because of known flaws: Kafka bugs that no rule of a later release
-    /// prevents.
+    /// Fails the check even if a trial fails only because of known flaws: Kafka bugs that no release-dependent rule of
+    /// a later release prevents.
     pub fn fail_on_known_flaws(mut self) -> Self {
         self.known_flaws_fail = true;
         self
@@ -117,7 +117,7 @@ impl ExploreCheck {
     failing!(known_flaws);
 
     /// Runs trials until one fails. If none fails, returns the summary, which also counts the trials that hit known
-    /// flaws.
+    /// Kafka bugs (known flaws).
     ///
     /// # Errors
     /// The first failing trial, written, shrunk and reported; or an error if the check's parameters are invalid.
@@ -239,7 +239,8 @@ impl ExploreCheck {
     }
 }
 
-/// Returns a line about the trials that fail only because of known flaws, which do not fail the check.
+/// Returns a line about the trials that fail only because of known Kafka bugs (known flaws), which do not fail the
+/// check.
 fn known_flaws(summary: &Summary) -> Option<String> {
     let all = summary.causes.iter().map(|(cause, kind)| format!("{cause}, first from seed {}", kind.first));
     let all: Vec<String> = all.collect();

@@ -12,7 +12,8 @@
 //! Trials run in parallel on all processors, but are evaluated in seed order, so a check always reports the same trial.
 //! For the same reason, shrinking is limited by the number of tries and not by time.
 //!
-//! With the feature `proptest`, the module `strategies` generates plans as data, for testing your own properties.
+//! With the feature `proptest`, the module `strategies` generates random scenarios as data, for testing your own
+//! properties.
 
 pub mod aftermath;
 mod explore;
@@ -64,11 +65,12 @@ pub fn explore(profile: &str) -> ExploreCheck {
 
 /// Returns the newest release with ZooKeeper. It is the default for tests that name no release.
 fn newest_era() -> String {
-    with_zookeeper().next_back().expect("there are releases").to_string()
+    with_zookeeper().next_back().expect("at least one release has ZooKeeper").to_string()
 }
 
-/// Checks a scenario file: in each release that has a verdict, the run must match that verdict. By default it uses the
-/// file's seed, or 0. The path is resolved as by [`std::fs`], which in a test means relative to the package.
+/// Checks a scenario file: in each release for which the file has an expected result (`verdicts`), the run must match
+/// that result. By default it uses the file's seed, or 0. The path is resolved as by [`std::fs`], which in a test means
+/// relative to the package.
 ///
 /// ```
 /// # std::env::set_current_dir("..").unwrap();

@@ -35,7 +35,7 @@ pub struct ScenarioCheck {
 
 /// The result of one run of a scenario.
 pub struct ScenarioRun {
-    /// One line for each difference from the expected verdict; empty if the run matches it.
+    /// One line for each difference from the expected result; empty if the run matches it.
     pub differences: Vec<String>,
     /// The full result of the run.
     pub result: RunResult,
@@ -54,26 +54,29 @@ impl ScenarioCheck {
         }
     }
 
-    /// Runs only this release. The run must match the file's verdict for the release, or hold if the file has none.
+    /// Runs only this release. The run must match the file's expected result for the release, or violate no property if
+    /// the file has none.
     pub fn era(mut self, era: &str) -> Self {
         self.era = Some(era.to_owned());
         self
     }
 
-    /// Overrides one rule of the release. The file's verdicts then do not apply, and the run must hold.
+    /// Overrides one release-dependent rule of behaviour. The file's expected results then do not apply, and the run
+    /// must violate no property.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((kafka::rules::original_name(rule).to_owned(), value.to_owned()));
         self
     }
 
     /// Overrides a setting of the file, such as `min.insync.replicas`, `orders.retention.ms` or
-    /// `broker-1.log.flush.interval.messages`. The file's verdicts then do not apply, and the run must hold.
+    /// `broker-1.log.flush.interval.messages`. The file's expected results then do not apply, and the run must violate
+    /// no property.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
         self.settings.push((setting.to_owned(), value.to_owned()));
         self
     }
 
-    /// Requires every run to hold, regardless of the file's verdicts.
+    /// Requires that no run violates a property, regardless of the file's expected results (`verdicts`).
     pub fn holds(mut self) -> Self {
         self.holds = true;
         self
@@ -87,7 +90,7 @@ impl ScenarioCheck {
 
     failing!(|_: &u64| None::<String>);
 
-    /// Runs the scenario until a run differs from its expected verdict. If none differs, returns the number of runs.
+    /// Runs the scenario until a run differs from its expected result. If none differs, returns the number of runs.
     ///
     /// # Errors
     /// The first run that differs, written, shrunk and reported; or an error if the check's parameters are invalid.
@@ -156,8 +159,8 @@ impl ScenarioCheck {
         match ready.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
-            // With overridden rules or settings no verdict applies, but the conditions that the file waits for must
-            // still be met.
+            // With overridden release rules or settings, the file's expected results do not apply, but the conditions
+            // that its steps wait for must still be met.
             None => report::left_the_file_in_words(result),
         }
     }

@@ -25,8 +25,8 @@ pub fn asked() -> Result<Option<RangeInclusive<u64>>, Problem> {
     range.map(|range| Some(range.start..=range.end - 1)).ok_or_else(problem)
 }
 
-/// The seeds of madsim's variables. Without `MADSIM_TEST_SEED` they start at 0, not at the current time, so
-/// that a test is repeatable.
+/// Returns the seeds that madsim's environment variables select. Without `MADSIM_TEST_SEED` they start at 0, not at the
+/// current time, so that a test is repeatable.
 fn of_madsim() -> Result<Option<RangeInclusive<u64>>, Problem> {
     let number = |name: &str| {
         let read = |text: String| {

@@ -1,4 +1,4 @@
-//! Proptest strategies that generate plans as data, for testing your own properties.
+//! Proptest strategies that generate random scenarios (plans) as data, for testing your own properties.
 //!
 //! 1. [`plans`] generates a plan as `trial explore` does: a cluster, settings, a workload and faults. The test receives
 //!    the [`Plan`] itself, which is an ordinary scenario, and not its seed.
@@ -40,8 +40,9 @@ use proptest::test_runner::TestRunner;
 use std::fmt;
 use std::panic::Location;
 
-/// Returns a strategy for plans of a profile, such as `elections`, `durability`, `network` or `everything`. The default
-/// release is 3.9. An unknown profile, release or rule aborts the test with one error.
+/// Returns a proptest strategy that generates random scenarios with a fault profile, such as `elections`, `durability`,
+/// `network` or `everything`. The default release is 3.9. An unknown profile, release or rule aborts the test with one
+/// error.
 #[track_caller]
 pub fn plans(profile: &str) -> Plans {
     Plans {
@@ -52,7 +53,7 @@ pub fn plans(profile: &str) -> Plans {
     }
 }
 
-/// A strategy for [`Plan`]s.
+/// A proptest strategy that generates random scenarios ([`Plan`]).
 #[derive(Clone, Debug)]
 pub struct Plans {
     profile: String,
@@ -69,7 +70,7 @@ impl Plans {
         self
     }
 
-    /// Overrides one rule of the release.
+    /// Overrides one release-dependent rule of behaviour.
     #[must_use]
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
@@ -90,13 +91,13 @@ impl Strategy for Plans {
     }
 }
 
-/// A plan: a scenario that can be run.
+/// A generated scenario that is valid and can be run.
 #[derive(Clone, PartialEq)]
 pub struct Plan {
     scenario: Scenario,
 }
 
-/// Prints the plan as the text of a scenario file.
+/// Prints the generated scenario as the text of a scenario file.
 impl fmt::Debug for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "\n{}", write(&self.scenario))
@@ -104,7 +105,7 @@ impl fmt::Debug for Plan {
 }
 
 impl Plan {
-    /// Validates a scenario and wraps it as a plan.
+    /// Validates a scenario and wraps it as a [`Plan`].
     ///
     /// # Errors
     /// If the scenario is not valid.
@@ -113,17 +114,17 @@ impl Plan {
         Ok(Plan { scenario })
     }
 
-    /// Returns the plan's scenario: its cluster, settings and steps.
+    /// Returns the generated scenario: its cluster, settings and steps.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
     }
 
-    /// Returns the plan's release, with its overridden rules.
+    /// Returns the Kafka release of the generated scenario, with any overrides of release-dependent rules.
     pub fn era(&self) -> Era {
         first_era(&self.ready()).clone()
     }
 
-    /// Runs the plan to its end. A step that is impossible when its turn comes is skipped.
+    /// Runs the generated scenario to its end. A step that is impossible when its turn comes is skipped.
     pub fn run(&self) -> RunResult {
         self.run_watched(&mut |_| true)
     }
@@ -140,8 +141,8 @@ impl Plan {
     }
 }
 
-/// Returns smaller versions of a plan, the largest reductions first. It must be a pure function, so that shrinking is
-/// repeatable.
+/// A function that returns smaller versions of a scenario, the largest reductions first. It must be pure, so that
+/// shrinking is repeatable.
 type Candidates = fn(&Scenario) -> Vec<Scenario>;
 
 /// The shrinking passes, in order.
@@ -159,7 +160,8 @@ const PASSES: [Candidates; 11] = [
     waits::shorter,
 ];
 
-/// Returns candidates without half of the steps, then without a quarter, and so on down to single steps.
+/// Returns smaller versions of a scenario: without half of the steps, then without a quarter, and so on down to single
+/// steps.
 fn fewer_steps(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut size = plan.steps.len() / 2;
@@ -174,9 +176,9 @@ fn fewer_steps(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// The state of shrinking one plan.
+/// The state of shrinking one generated scenario.
 ///
-/// `held` is the smallest plan known to fail; `tried` is the candidate that the test receives. A failing candidate
+/// `held` is the smallest scenario known to fail; `tried` is the candidate that the test receives. A failing candidate
 /// replaces `held`, and the current pass restarts. A passing candidate is dropped, and the next one is tried. Shrinking
 /// ends when a full round of passes finds no failing candidate.
 #[derive(Clone, Debug)]
@@ -184,15 +186,15 @@ pub struct PlanTree {
     held: Plan,
     tried: Option<Plan>,
     pass: usize,
-    /// Candidates of this pass that are still to be tried, the next one last.
+    /// The candidate scenarios of the current shrinking pass that are still to be tried, the next one last.
     left: Vec<Scenario>,
-    /// The number of passes since a candidate last replaced `held`.
+    /// The number of shrinking passes since a candidate last replaced `held`, the smallest failing scenario.
     passes_without_progress: usize,
 }
 
 impl PlanTree {
     fn of(scenario: Scenario) -> PlanTree {
-        // Generate candidates lazily, because most plans pass and are never shrunk.
+        // Generate smaller candidates lazily, because most generated scenarios pass the test and are never shrunk.
         let pass = PASSES.len() - 1;
         PlanTree { held: Plan { scenario }, tried: None, pass, left: Vec::new(), passes_without_progress: 0 }
     }

@@ -1,7 +1,7 @@
-//! The messages of a story: sender, receiver, content and arrival.
+//! The messages that nodes sent during a run: sender, receiver, content and arrival.
 //!
-//! An arrival is matched to its message by its cause, which is the event that sent the message. ZooKeeper pings are
-//! left out.
+//! An arrival is matched to its message through the simulator event that caused the arrival, which is the event that
+//! sent the message. ZooKeeper pings are left out.
 
 use super::Scene;
 use crate::trace::message_lines;
@@ -24,7 +24,7 @@ pub enum Fate {
     Lost(EventId),
 }
 
-/// A request or response that was sent during the story.
+/// A request or response that was sent during the run, after cluster startup.
 #[derive(Clone, Debug)]
 pub struct Message {
     /// The event in which the message was sent.
@@ -46,7 +46,7 @@ pub struct Message {
 /// The sending event, the sender and the receiver of a message.
 type Route = (EventId, NodeId, NodeId);
 
-/// All messages of a story.
+/// All messages that were sent during a run, after cluster startup.
 #[derive(Clone, Default, Debug)]
 pub struct Messages {
     /// The messages, in the order in which they were sent.
@@ -56,11 +56,11 @@ pub struct Messages {
     places: BTreeMap<String, usize>,
     under_way: BTreeMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
-    /// The event at which the story started.
+    /// The simulator event at which cluster startup ended and recording began.
     pub(super) first: EventId,
 }
 
-/// The details of a message that a fact reports.
+/// The details of a message, taken from a trace event.
 struct MessageFact {
     to: NodeId,
     event: MessageEvent,
@@ -68,7 +68,7 @@ struct MessageFact {
 }
 
 impl Messages {
-    /// Records a fact if it is about a message.
+    /// Records a trace event if it is about a message.
     pub(super) fn take(
         &mut self,
         event: EventId,
@@ -106,10 +106,11 @@ impl Messages {
                     self.held.push(place);
                 }
             }
-            // A release needs no entry: the message's arrival is recorded.
+            // The release of a held message needs no entry, because the message's arrival is recorded.
             MessageEvent::Released => {}
             MessageEvent::Lost => {
-                // A message that is lost when it is sent has the current event in its route.
+                // If the message is lost in the same event that sends it, it is stored under the current event;
+                // otherwise under the event that caused this one.
                 let routes = [(event, node, message_fact.to), (cause, node, message_fact.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
@@ -132,14 +133,15 @@ impl Messages {
         self.words.len() - 1
     }
 
-    /// Removes and returns the oldest in-flight message of a route. If there is none, returns the first held message
-    /// between the same nodes, because the cause of its arrival may be its release.
+    /// Removes and returns the oldest in-flight message with this sending event, sender and receiver. If there is none,
+    /// returns the first held message between the same nodes, because a held message arrives as a result of its
+    /// release, not of its sending.
     fn end(&mut self, route: Route) -> Option<usize> {
         let (sent, from, to) = route;
         let Some(waiting) = self.under_way.get_mut(&route) else {
             let is_it =
                 |message: &Message| (message.from, message.to, message.fate) == (from, to, Fate::Held);
-            // Messages sent before the story started are not recorded.
+            // Messages that were sent during cluster startup are not recorded.
             let mut held = self.held.iter().copied().filter(|_| sent > self.first);
             return held.find(|place| is_it(&self.all[*place]));
         };
@@ -151,7 +153,7 @@ impl Messages {
     }
 }
 
-/// Returns the message details of a fact, or `None` if the fact is not about a message or is a ZooKeeper ping.
+/// Returns the message details of a trace event, or `None` if the event is not about a message or is a ZooKeeper ping.
 fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
     match fact {
         Fact::Request { request: Request::ZooKeeper(ZooKeeperRequest::Ping), .. } => None,

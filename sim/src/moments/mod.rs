@@ -1,11 +1,10 @@
-//! The timeline of a run: the cluster's state at every moment of the story, stored as changes.
-//! `trial view` displays it.
+//! The timeline of a run: the cluster's state after every simulator event, stored as changes. `trial view` displays it.
 //!
 //! 1. The timeline is recorded only on request ([`World::keep_moments`](crate::world::World::keep_moments)). No hash
 //!    depends on it.
-//! 2. Recording starts with the story. The initial state is stored as a change made by the preceding event.
+//! 2. Recording starts after cluster startup. The initial state is stored as a change made by the preceding event.
 //! 3. After every event, the state that the event may have changed is read, and each change is appended to a
-//!    [`Series`]. The value at a moment is the last entry up to that moment.
+//!    [`Series`]. The value at any time is the last entry up to that time.
 //!
 //! Metrics are sampled whenever a role or a process status changes, and otherwise four times per second of virtual
 //! time.
@@ -117,22 +116,22 @@ pub struct Owns {
 pub struct Done {
     /// The event in which the fault was injected or healed.
     pub event: EventId,
-    /// A short description of the action.
+    /// A short description of the fault or of its repair.
     pub what: &'static str,
-    /// The affected node, or ZooKeeper's node if the action affects no particular node.
+    /// The affected node, or ZooKeeper's node if the fault affects no particular node.
     pub node: NodeId,
-    /// Whether the action heals an earlier fault.
+    /// Whether this entry heals an earlier fault instead of injecting one.
     pub mends: bool,
 }
 
 /// The recorded timeline of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Moments {
-    /// Whether the story has started.
+    /// Whether recording has started, which happens after cluster startup.
     is_on: bool,
-    /// The event that holds the initial state of the story.
+    /// The simulator event under which the cluster's initial state is stored.
     pub first: EventId,
-    /// The time and the cause of every event from `first` on.
+    /// For every simulator event from `first` on, its time and the event that caused it.
     pub events: Vec<(Time, EventId)>,
     /// The status of each process, by node.
     pub lives: Vec<Series<Status>>,
@@ -146,7 +145,7 @@ pub struct Moments {
     pub owners: BTreeMap<NodeId, Series<Option<Owns>>>,
     /// The metrics of each process, by node and metric name.
     pub metrics: BTreeMap<(NodeId, &'static str), Series<Value>>,
-    /// The faults that were injected or healed, including those before the story.
+    /// The faults that were injected or healed, including those during cluster startup.
     pub done: Vec<Done>,
     /// Messages, in the order in which they were sent.
     pub messages: Messages,
@@ -154,19 +153,19 @@ pub struct Moments {
     measured: Time,
 }
 
-/// The parts of the world that the timeline reads after an event.
+/// The parts of the simulation that are read after each event to record the history of the cluster's state.
 #[derive(Copy, Clone)]
 pub struct Scene<'a> {
     /// The nodes and their processes.
     pub nodes: &'a Nodes,
     /// The metrics of the processes.
     pub metrics: &'a Metrics,
-    /// The names of records in the story.
+    /// The names under which records are printed.
     pub names: &'a Names,
 }
 
 impl Moments {
-    /// Starts recording: the story begins after event `last`.
+    /// Starts recording the history of the cluster's state after event `last`.
     pub fn begin(&mut self, last: EventId, scene: Scene<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);
         self.lives = vec![Series::default(); scene.nodes.slots.len()];

@@ -38,11 +38,12 @@ pub type Tell<'a> = &'a mut (dyn FnMut(&Value) -> bool + Send + Sync);
 #[derive(Deserialize, Debug)]
 #[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
 enum Question {
-    /// Lists the releases, rules, profiles and stories, and returns the schema of scenario files.
+    /// Lists the releases, release-dependent rules, fault profiles and built-in scenarios, and returns the schema of
+    /// scenario files.
     About {},
-    /// Returns the matrix of which story fails in which release.
+    /// Returns the table of which built-in scenario fails in which release.
     Matrix {},
-    /// Returns the file text of a built-in story.
+    /// Returns the file text of a built-in scenario.
     Story { name: String },
     /// Returns the HTML page of `trial view`, without trace data.
     Page {},
@@ -54,7 +55,7 @@ enum Question {
     Releases { subject: Subject },
     /// Runs a scenario with a range of seeds.
     Seeds { subject: Subject, from: u64, count: u64 },
-    /// Runs random plans on the scenario's cluster.
+    /// Runs random workloads and faults on the scenario's cluster.
     Explore { subject: Subject, profile: String, from: u64, count: u64 },
     /// Finds the smallest scenario with the same failure.
     Shrink { subject: Subject },
@@ -139,8 +140,8 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
     }
 }
 
-/// Runs a scenario, and returns its result, story and trace. The world is dropped on return to save the browser's
-/// memory.
+/// Runs a scenario, and returns its result, its printed story and its JSON trace. The simulated cluster is dropped on
+/// return to save the browser's memory.
 fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
     let result = run_kept(ready, first_era(ready), seed, None)?;
     Ok(json!({
@@ -150,7 +151,8 @@ fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
     }))
 }
 
-/// Returns the releases, rules, settings, profiles and stories that the page offers, and the scenario schema.
+/// Returns the releases, release-dependent rules, settings, fault profiles and built-in scenarios that the page offers,
+/// and the scenario schema.
 fn about() -> Value {
     let mut profiles = Profile::ALL;
     profiles.sort_by_key(|profile| *profile != Profile::default());
@@ -193,7 +195,7 @@ fn came(ready: &ValidScenario, result: &RunResult) -> Value {
     came
 }
 
-/// Converts a problem to JSON for the editor. Positions are in UTF-16 code units, as in JavaScript.
+/// Converts an error to JSON for the page's editor. Positions are in UTF-16 code units, as in JavaScript.
 fn in_json(problem: &Problem) -> Value {
     let mut object = json!({ "what": problem.what, "help": problem.help });
     if let Some(place) = &problem.place {

@@ -1,4 +1,4 @@
-//! The playground's searches: random plans on the user's cluster, and shrinking a failing scenario.
+//! The searches of the browser playground: random faults on the user's cluster, and shrinking a failing scenario.
 
 use super::{Subject, Tell};
 use crate::explore::found::titled;
@@ -14,8 +14,8 @@ use crate::why::case::Case;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// Generates, runs and checks a plan for each seed, like `trial explore --cluster`. Reports first the search parameters
-/// and notes, then the result of each plan.
+/// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`. Reports first the search
+/// parameters and notes, then the result of each scenario.
 pub fn explore(
     subject: &Subject,
     profile: &str,

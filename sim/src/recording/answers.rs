@@ -1,4 +1,4 @@
-//! Formats the results of operations, in the same way for a recording and for the simulated cluster.
+//! Formats the results of operations, in the same way for a recording of a real cluster and for the simulated cluster.
 
 use super::facts::{self, NOTHING};
 use super::groups;
@@ -7,7 +7,7 @@ use super::reader::At;
 use crate::scenario::source::Found;
 use kafka::ids::Offset;
 
-/// Returns the recorded result of an operation, if the recording has one.
+/// Returns the result that an operation had on the real cluster, if the recording includes it.
 pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> Result<Option<String>, Found> {
     let told = || of.get("told").or_else(|| beside.get("told"));
     Ok(match operation {
@@ -62,7 +62,8 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
     })
 }
 
-/// Reads a result that is `"ok"`, an error, or one of these per partition. With several errors, the first is used.
+/// Reads a recorded result that is `"ok"`, an error, or one of these per partition. With several errors, the first is
+/// used.
 fn outcome(at: &At<'_>) -> Result<String, Found> {
     if at.value.is_string() {
         return match at.text()? {
@@ -132,9 +133,10 @@ pub(super) fn directories(mut brokers: Vec<(String, Vec<String>)>) -> String {
 }
 
 /// Formats each node's metadata log end relative to the longest log. Absolute offsets cannot be compared, because the
-/// log grows constantly and is older than the recording.
+/// real cluster's log grows constantly and existed before the recording started.
 pub(super) fn log_ends(nodes: Vec<(String, i64)>) -> String {
-    /// The tolerance in offsets: reading all nodes takes time, and a record is appended twice a second.
+    /// Metadata log ends within this many offsets count as equal: reading all nodes takes time, and a record is
+    /// appended twice a second.
     const SAME: i64 = 3;
     let longest = nodes.iter().map(|(_, end)| *end).max().unwrap_or(0);
     by_node(nodes, |end| match *end {

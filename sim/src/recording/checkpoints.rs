@@ -1,7 +1,7 @@
-//! Handles a race in which the recorder reads a follower's `replication-offset-checkpoint` just before the follower
-//! rewrites the file.
+//! Handles a race in which the script that records a real cluster reads a follower's `replication-offset-checkpoint`
+//! just before the follower rewrites the file.
 //!
-//! A recorder reads the cluster state one second after the last change that it can observe. A follower learns the final
+//! The script reads the cluster state one second after the last change that it can observe. A follower learns the final
 //! high watermark from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it
 //! up to `replica.high.watermark.checkpoint.interval.ms` later. If these two add up to a second or more, the recording
 //! may show the value that the file had before that write. No other value is accepted, and a leader's checkpoint must
@@ -19,7 +19,8 @@ use std::collections::BTreeMap;
 /// Checkpointed high watermarks, by partition and broker id.
 type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
 
-/// The checkpoints that were rewritten after the last change that a recorder can observe.
+/// The high watermark checkpoints that were rewritten after the last change that a script recording a real cluster can
+/// observe.
 #[derive(Clone, Default, Debug)]
 pub(super) struct LateCheckpoints {
     current: Checkpoints,
@@ -33,7 +34,7 @@ impl LateCheckpoints {
         LateCheckpoints { current: read(world), previous: Checkpoints::new() }
     }
 
-    /// Reads the checkpoints again.
+    /// Reads the high watermark checkpoints again, to detect those that were rewritten.
     pub fn update(&mut self, world: &World) {
         let before = std::mem::replace(&mut self.current, read(world));
         let current = &self.current;
@@ -41,7 +42,8 @@ impl LateCheckpoints {
             .extend(before.into_iter().filter(|(replica, offset)| current.get(replica) != Some(offset)));
     }
 
-    /// Describes the race if it explains the recorded value of a fact that differs.
+    /// If a checkpointed high watermark differs from the recorded value only because the real file was read before it
+    /// was rewritten, returns a description of that race.
     pub fn explain(&self, player: &Player<'_>, about: &About, recorded: &str) -> Option<String> {
         let About::HighWatermark(of, broker) = *about else { return None };
         let config =

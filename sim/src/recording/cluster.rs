@@ -20,7 +20,7 @@ const LATENCY: Micros = Micros(100);
 /// The network latency in KRaft clusters. It is higher because nodes retry without backoff to find the quorum leader.
 const LATENCY_OF_QUORUM: Micros = Micros(1000);
 
-/// Returns the network latency for a recording.
+/// Returns the network latency with which a recording of a real cluster is replayed.
 pub(super) fn latency(recording: &Recording) -> Micros {
     if recording.controllers.is_empty() { LATENCY } else { LATENCY_OF_QUORUM }
 }
@@ -28,7 +28,8 @@ pub(super) fn latency(recording: &Recording) -> Micros {
 const STEP_COST: Micros = Micros(20);
 const FIRST_START: Time = Time(10_000);
 const BROKERS_START: Time = Time(1_000_000);
-/// When the other controllers start. They must be up when the first controller's election timeout (1 to 2 s) expires.
+/// The time at which all KRaft controllers but the first start. They must be up when the first controller's election
+/// timeout (1 to 2 s) expires.
 const CONTROLLERS_START: Time = Time(900_000);
 /// When KRaft brokers start. The quorum usually has a leader by then, so brokers do not have to keep retrying.
 const BROKERS_OF_QUORUM_START: Time = Time(3_000_000);
@@ -51,7 +52,8 @@ pub(super) fn reader_name(isolation: &str) -> String {
     format!("reader {isolation}")
 }
 
-/// Returns the node name of the operator that bootstraps from this broker. The recorder's tools used a live broker.
+/// Returns the node name of the admin client that bootstraps from this broker. The admin tools on the real cluster used
+/// a live broker.
 pub(super) fn operator_name(broker: i32) -> String {
     format!("operator at broker-{broker}")
 }

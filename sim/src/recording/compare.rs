@@ -1,4 +1,4 @@
-//! Compares a recording with the behaviour of the simulated cluster.
+//! Compares a recording of a real Kafka cluster with the behaviour of the simulated cluster.
 //!
 //! 1. Each step is first played with default timing. If the result differs from the recording, the step's other race
 //!    outcomes are tried one by one until everything is equal. If none matches, the search backtracks, because an
@@ -25,47 +25,50 @@ use kafka::ids::TopicPartition;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-/// The maximum number of step attempts for one recording.
+/// The maximum number of step attempts (a step replayed with one timing variation) for one recording of a real cluster.
 pub const BUDGET: u32 = 1500;
-/// The maximum number of step attempts for a KRaft recording, which has more processes but fewer races.
+/// The maximum number of step attempts (a step replayed with one timing variation) for a recording of a real KRaft
+/// cluster, which has more processes but fewer races.
 pub const BUDGET_OF_QUORUM: u32 = 300;
-/// The work that the search may do for one recording: events, plus facts collected while the cluster settles. This much
-/// takes a few seconds.
+/// The limit on the work of searching for timings that match one recording of a real cluster. Work is the number of
+/// simulated events, plus the state values read while waiting for the cluster to become stable. This much takes a few
+/// seconds.
 const WORK: u64 = 3_000_000;
 
-/// The result of comparing a recording with the simulated cluster.
+/// The result of comparing a recording of a real cluster with the simulated cluster.
 #[derive(Clone, Debug)]
 pub struct Comparison {
-    /// The number of facts that were compared and are equal.
+    /// The number of state values that are equal in the real and the simulated cluster.
     pub equal: usize,
-    /// The race outcomes that had to be forced: the step number (from 1) and a description.
+    /// The race outcomes that had to be forced to match the real cluster: the step number (from 1) and a description.
     pub forced: Vec<(usize, String)>,
-    /// The step that could not be matched, if any.
+    /// The step in which the simulated cluster could not be made to match the real one, if any.
     pub difference: Option<Difference>,
-    /// A feature that the recording needs and the simulator lacks. If set, the recording was not played.
+    /// A Kafka feature that the real cluster used and the simulator lacks. If set, the recording was not replayed.
     pub needs: Option<String>,
 }
 
-/// A step in which the simulated cluster differs from the recording.
+/// A step in which the simulated cluster differs from the recorded real cluster.
 #[derive(Clone, Debug)]
 pub struct Difference {
     /// The step number, from 1. The final shutdown of all brokers counts as one more step.
     pub step: usize,
-    /// The recording's description of the step.
+    /// The description of the step in the recording file.
     pub words: String,
     /// The location of the step, as `file:line`.
     pub place: String,
-    /// Each differing fact: its subject, the recorded value, the simulated value, and its location in the file.
+    /// Each state value that differs: its subject, the real cluster's value, the simulated value, and its location in
+    /// the recording file.
     pub facts: Vec<(String, String, String, String)>,
 }
 
-/// Replays a recording on a simulated cluster and compares the two.
+/// Replays a recording of a real cluster on a simulated cluster, and compares the states of the two clusters.
 pub fn compare(recording: &Recording) -> Comparison {
     let budget = if recording.controllers.is_empty() { BUDGET } else { BUDGET_OF_QUORUM };
     compare_within(recording, budget)
 }
 
-/// Like [`compare`], but with at most `budget` step attempts.
+/// Like [`compare`], but replays steps at most `budget` times in total while searching for matching timings.
 ///
 /// # Panics
 /// If `budget` is 0.
@@ -111,13 +114,13 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
 
 /// The state of the simulated cluster after a step.
 pub struct Shown {
-    /// The recording's description of the step.
+    /// The description of the step in the recording file.
     pub words: String,
     /// The results of the step's operations, and the state of the cluster.
     pub facts: Facts,
 }
 
-/// Replays a recording with default timing, without comparing, and returns the state after each step.
+/// Replays a recording of a real cluster with default timing, without comparing, and returns the state after each step.
 pub fn show(recording: &Recording) -> Vec<Shown> {
     crate::kernel::host::host(0, || {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
@@ -136,13 +139,14 @@ pub fn show(recording: &Recording) -> Vec<Shown> {
     })
 }
 
-/// The result of replaying a recording with default timing and with its story recorded.
+/// The result of replaying a recording of a real cluster with default timing, with a trace of its events.
 pub struct Played {
-    /// The world at the end of the replay, including its timeline.
+    /// The simulated cluster at the end of the replay, including the history of its state.
     pub world: World,
 }
 
-/// Replays a recording with default timing, and records its story and its timeline.
+/// Replays a recording of a real cluster with default timing, and keeps a trace of the events and the history of the
+/// cluster's state.
 ///
 /// # Errors
 /// If the recording needs a feature that the simulator lacks.
@@ -172,13 +176,15 @@ struct Search<'a> {
     budget: u32,
     /// The remaining work budget for trying race outcomes.
     work: u64,
-    /// The furthest step that failed: the equal facts and forced races before it, and its difference.
+    /// The furthest step that did not match the real cluster: the number of equal state values and the forced race
+    /// outcomes before that step, and how the step differs.
     deepest: Option<(Found, Difference)>,
-    /// Steps that no race outcome has matched, which are then played only with default timing. `None` disables this.
+    /// The steps for which no timing variation matched the real cluster. After backtracking they are replayed only with
+    /// default timing. `None` disables this shortcut.
     unmatched_steps: Option<BTreeSet<usize>>,
 }
 
-/// The number of equal facts, and the forced race outcomes with the last step first.
+/// The number of state values that equal the real cluster's, and the forced race outcomes with the last step first.
 type Found = (usize, Vec<(usize, String)>);
 
 impl<'a> Search<'a> {
@@ -204,7 +210,8 @@ impl<'a> Search<'a> {
         }
         let mut was_equal = false;
         for race in races {
-            // The first attempt at each step is free, so that the length of a recording does not use up the budget.
+            // The first attempt at each step runs even if the work limit is reached, so that a long recording is still
+            // replayed to its end.
             let is_new = self.deepest.as_ref().is_none_or(|(_, deepest)| deepest.step <= index);
             if self.budget == 0 || self.work == 0 && !is_new {
                 return None;
@@ -255,7 +262,8 @@ impl<'a> Search<'a> {
         None
     }
 
-    /// Records a difference if it is in a later step than the recorded one, or in the same step with fewer facts.
+    /// Keeps this mismatch as the one to report, if it is in a later step than the mismatch kept so far, or in the same
+    /// step with fewer differing values.
     fn note(&mut self, index: usize, equal: usize, trail: &[(usize, String)], differs: Vec<Differs>) {
         let is_worse = |deepest: &Difference| match deepest.step.cmp(&(index + 1)) {
             Ordering::Equal => deepest.facts.len() <= differs.len(),
@@ -281,7 +289,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// One fact that differs.
+/// One state value that differs between the real and the simulated cluster.
 struct Differs {
     about: About,
     recorded: String,
@@ -289,7 +297,8 @@ struct Differs {
     place: Option<Path>,
 }
 
-/// Plays a step. Returns the number of equal facts and the facts that differ.
+/// Replays a recorded step. Returns the number of state values that equal the real cluster's, and the values that
+/// differ.
 fn played(player: &mut Player<'_>, step: &Step, race: &Race) -> (usize, Vec<Differs>) {
     let told = player.step(step, race);
     let mut differs = Vec::new();
@@ -313,7 +322,8 @@ fn played(player: &mut Player<'_>, step: &Step, race: &Race) -> (usize, Vec<Diff
     (equal, differs)
 }
 
-/// Compares recorded and simulated facts. Returns the number of equal facts and the facts that differ.
+/// Compares the state values of the real and the simulated cluster. Returns the number of equal values, and the values
+/// that differ.
 fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
     let mut equal = 0;
     let mut differs = Vec::new();
@@ -336,7 +346,7 @@ fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
     (equal, differs)
 }
 
-/// Returns whether this fact belongs to a section that the recording lists completely.
+/// Returns whether this state value belongs to a section that the recording of the real cluster lists completely.
 fn must_be_seen(about: &About, whole: &[Whole]) -> bool {
     let topic = |of: &TopicPartition| of.topic;
     let all = |kind| whole.contains(&Whole::All(kind));

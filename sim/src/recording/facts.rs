@@ -1,10 +1,11 @@
-//! Facts: the observable state of a cluster, formatted in the same way for a recording and for the simulated cluster.
+//! The observable state of a cluster as a set of text values ([`Facts`]), formatted in the same way for a recorded real
+//! cluster and for the simulated cluster.
 
 use kafka::ids::TopicPartition;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The subject of a fact.
+/// The part of a cluster's state that one compared value describes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum About {
     /// The brokers that are running and not paused.
@@ -31,7 +32,7 @@ pub enum About {
     Epochs(TopicPartition, i32),
     /// A replica's line in `replication-offset-checkpoint`.
     HighWatermark(TopicPartition, i32),
-    /// The result of the operation with this index in the step.
+    /// The result of the operation that has this index in the recorded step.
     Told(usize),
     /// A partition as the Metadata response of one broker describes it.
     MetadataOf(TopicPartition, i32),
@@ -43,7 +44,7 @@ pub enum About {
     Registration(i32),
     /// The state of a partition after replaying the metadata log.
     Agreed(TopicPartition),
-    /// What a step has appended to the metadata log about a partition, a topic, a broker.
+    /// The records that a step has appended to the metadata log about one partition, topic or broker.
     Appended(String),
     /// The leader of a partition.
     Leader(TopicPartition),
@@ -107,10 +108,11 @@ impl fmt::Display for About {
     }
 }
 
-/// The value of each fact, by subject.
+/// The observed state of a cluster: a text value for each part of the state, such as a partition's leader or a
+/// replica's log.
 pub type Facts = BTreeMap<About, String>;
 
-/// The value of a fact that is absent or empty.
+/// The text that stands for a state value that is absent or empty.
 pub const NOTHING: &str = "nothing";
 
 /// Formats ids as a list, in the given order.

@@ -1,4 +1,4 @@
-//! Parses and strictly validates a recording file.
+//! Parses and strictly validates a file with the recording of a real Kafka cluster.
 //!
 //! `mode` gives the kind of cluster: ZooKeeper, KRaft with dedicated controllers, or KRaft with combined nodes.
 
@@ -26,7 +26,8 @@ use std::sync::Arc;
 
 /// The maximum size of a recording file, in bytes.
 pub const LARGEST: u64 = 50_000_000;
-/// The release of the recorder's clients if the recording does not give one, regardless of the broker release.
+/// The release of the clients that were used on the real cluster, if the recording does not give one. It does not
+/// depend on the broker release.
 const CLIENTS: Release = Release::new(2, 8, 2);
 
 /// A recording of the operations on a real Kafka cluster and of the state observed after each step.
@@ -46,9 +47,9 @@ pub struct Recording {
     pub controllers: Vec<i32>,
     /// The finalized feature levels of a KRaft cluster.
     pub features: BTreeMap<String, i16>,
-    /// The initial state of the cluster, if it had been used for other recordings before.
+    /// The initial state of the real cluster, if the cluster was not new when the recording started.
     pub start: Option<Start>,
-    /// The initial transaction and group coordinators, in a recording of transactions.
+    /// The initial transaction and group coordinators, if the recording is of a real cluster running transactions.
     pub coordinators: Option<Coordinators>,
     /// The interval between a broker's heartbeats to ZooKeeper.
     pub heartbeat: Micros,
@@ -69,7 +70,7 @@ pub struct Start {
     pub fenced: Vec<i32>,
 }
 
-/// The leaders of the two internal topics, which have one partition each.
+/// The leaders of `__transaction_state` and `__consumer_offsets`, which have one partition each.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Coordinators {
     /// The leader of `__transaction_state`.
@@ -78,21 +79,21 @@ pub struct Coordinators {
     pub groups: i32,
 }
 
-/// One step of a recording: some operations, and the state observed afterwards.
+/// One step in the recording of a real cluster: some operations, and the state observed afterwards.
 #[derive(Clone, Debug)]
 pub struct Step {
     /// The description of the step.
     pub words: String,
     /// The operations of the step.
     pub operations: Vec<Done>,
-    /// The state of the cluster once it stopped changing. `None` if the recorder did not read it.
+    /// The state of the real cluster once it stopped changing. `None` if the recording script did not read it.
     pub then: Option<Seen>,
     /// The JSON path of the step in the file.
     pub path: Path,
 }
 
 impl Recording {
-    /// Reads a recording from a file.
+    /// Reads a recording of a real cluster from a file.
     ///
     /// # Errors
     /// If the file cannot be read or is not a valid recording. The error reports the first problem.
@@ -100,7 +101,7 @@ impl Recording {
         Recording::parse(Source::read_as(path, "recording", LARGEST)?)
     }
 
-    /// Parses the text of a recording.
+    /// Parses the text of a recording of a real cluster.
     ///
     /// # Errors
     /// If the text is not a valid recording. The error reports the first problem.
@@ -267,7 +268,8 @@ fn features(at: &At<'_>) -> Result<BTreeMap<String, i16>, Found> {
     ranges.ok_or_else(|| at.bad("expected finalized feature levels as `describeFeatures` prints them"))
 }
 
-/// Reads `start`. Returns `None` if the recording starts with a new cluster.
+/// Reads the `start` key: the initial state of the real cluster. Returns `None` if the recording starts with a new
+/// cluster.
 fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     at.only(&[
         "activeController",
@@ -293,7 +295,7 @@ fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     Ok(Some(Start { active: active.id()?, fenced }))
 }
 
-/// Reads the initial coordinators. Returns `None` if this is not a recording of transactions.
+/// Reads the initial transaction and group coordinators. Returns `None` if the recording does not involve transactions.
 fn coordinators(at: &At<'_>, brokers: &[i32]) -> Result<Option<Coordinators>, Found> {
     if at.get("transactionCoordinator").is_none() && at.get("groupCoordinator").is_none() {
         return Ok(None);
@@ -319,8 +321,8 @@ pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
     (path.key(name), Problem::new(what))
 }
 
-/// Formats an OffsetsForLeaderEpoch result for comparison with a recording.
-#[deprecated(since = "0.1.1", note = "`Operation::EpochEnds` has the answers of a recording")]
+/// Formats an OffsetsForLeaderEpoch result for comparison with a recording of a real cluster.
+#[deprecated(since = "0.1.1", note = "use the recorded result of `Operation::EpochEnds`")]
 pub fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
     super::answers::epoch_end(error, epoch, end_offset)
 }

@@ -1,4 +1,5 @@
-//! Consumer groups in a recording: the settings of members, and the comparison of group descriptions.
+//! Replays the consumer groups in a recording of a real cluster: the settings of members, and the comparison of group
+//! descriptions.
 //!
 //! A member reads one topic from the beginning, and commits after processing the records of each `poll`.
 
@@ -24,7 +25,7 @@ pub(super) fn node_name(member: &str) -> String {
     format!("member {member}")
 }
 
-/// Returns every member that joins a group in the recording, with its consumer settings.
+/// Returns every member that joins a group in the recording of the real cluster, with its consumer settings.
 pub(super) fn members(recording: &Recording) -> Vec<(String, Vec<(String, String)>)> {
     let mut all = Vec::new();
     for done in recording.steps.iter().flat_map(|step| &step.operations) {

@@ -1,4 +1,4 @@
-//! Collects the state of the simulated cluster as facts.
+//! Reads the state of the simulated cluster, for comparison with a recording of a real cluster.
 
 use super::answers;
 use super::facts::{self, About, Facts, NOTHING};
@@ -17,10 +17,10 @@ use kafka::messages::offsets_for_leader_epoch::{EpochQuestion, OffsetsForLeaderE
 use kafka::zookeeper::znode::ZnodeData;
 use std::collections::BTreeMap;
 
-/// The prefix of a Metadata fact on which live brokers disagree.
+/// The prefix of the text for a partition's metadata if live brokers give different Metadata responses.
 const DISAGREE: &str = "live brokers disagree: ";
 
-/// Collects all facts of the cluster. Metadata log records are included from offset `since`.
+/// Reads all state values of the simulated cluster. Metadata log records are included from offset `since`.
 pub(super) fn facts(world: &World, since: Offset) -> Facts {
     let mut found = Facts::new();
     alive(world, &mut found);
@@ -35,7 +35,7 @@ pub(super) fn facts(world: &World, since: Offset) -> Facts {
     found
 }
 
-/// Adds the facts that list the running and the paused brokers.
+/// Adds the lists of running and paused brokers to the collected cluster state.
 pub(super) fn alive(world: &World, found: &mut Facts) {
     let with_status = |wanted: Status| {
         let of = |(broker, node): (BrokerId, NodeId)| {
@@ -72,7 +72,7 @@ fn zookeeper(world: &World, found: &mut Facts) {
     }
 }
 
-/// Adds the facts for the Metadata responses of live brokers.
+/// Adds the Metadata responses of live brokers to the collected cluster state.
 fn metadata(world: &World, found: &mut Facts) {
     for (node, broker) in world.nodes.brokers() {
         if world.nodes.slot(node).status != Status::Up {
@@ -108,16 +108,16 @@ fn partition_metadata(told: &PartitionMetadata) -> String {
     facts::with_error(text, told.error.map(|error| i64::from(error.code())))
 }
 
-/// Returns whether a simulated fact matches the recorded one. A Metadata fact may match any one broker's response, and
-/// its error code is ignored if the recording has none.
+/// Returns whether a simulated state value matches the real cluster's. For Metadata it is enough that one broker's
+/// response matches, and the error code is ignored if none was recorded.
 pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     if recorded == ours {
         return true;
     }
-    // A partition's error is compared if the recording has one.
+    // A partition's error code is compared only if one was recorded on the real cluster.
     let matches = |one: &str| one == recorded || facts::without_error(one) == recorded;
     match about {
-        // The recorder queries only one of the brokers.
+        // The script that recorded the real cluster queried only one of the brokers.
         About::Metadata(_) => ours.strip_prefix(DISAGREE).unwrap_or(ours).split("; ").any(matches),
         About::MetadataOf(..) => matches(ours),
         _ => false,
@@ -164,7 +164,7 @@ fn base_offset(directory: &str, disk: &mut dyn Disk) -> i64 {
 }
 
 fn cell(batch: &RecordBatch) -> String {
-    // The recorder writes null for values that are not text.
+    // The script that records a real cluster writes null for record values that are not text.
     let text = |value: Option<bytes::Bytes>| {
         let text = value.as_ref().and_then(|value| std::str::from_utf8(value).ok());
         text.filter(|text| !text.contains(char::is_control)).unwrap_or("null").to_owned()

@@ -1,4 +1,4 @@
-//! Collects the KRaft-specific state of the simulated cluster as facts.
+//! Reads the KRaft-specific state of the simulated cluster, for comparison with a recording of a real cluster.
 
 use super::answers;
 use super::facts::{About, Facts, NOTHING};
@@ -26,7 +26,8 @@ pub(super) struct ActivitySnapshot {
 }
 
 impl ActivitySnapshot {
-    /// Whether anything differs apart from the high watermarks of replicas, which a recorder cannot observe.
+    /// Returns whether two snapshots differ in anything but the high watermarks of replicas, which a script that
+    /// records a real cluster cannot observe.
     pub(super) fn differs_visibly(&self, other: &ActivitySnapshot) -> bool {
         let log_ends = |activity_snapshot: &ActivitySnapshot| {
             activity_snapshot.replicas.iter().map(|(end, _)| *end).collect::<Vec<_>>()
@@ -51,7 +52,7 @@ pub(super) fn activity_snapshot(world: &World) -> ActivitySnapshot {
     }
 }
 
-/// Adds the facts that only KRaft clusters have.
+/// Adds the state values that only KRaft clusters have to the collected cluster state.
 pub(super) fn facts(world: &World, since: Offset, found: &mut Facts) {
     let active = world.nodes.active_controller().and_then(|(node, _)| Look(world).broker_id(node));
     found.insert(About::ActiveController, active.map_or(NOTHING.to_owned(), |id| id.to_string()));
@@ -104,7 +105,7 @@ fn partition(state: &PartitionRegistration) -> String {
     })
 }
 
-/// Adds a fact for each controller: its process status and the contents of its `quorum-state` file.
+/// Adds each controller's process status and the contents of its `quorum-state` file to the collected cluster state.
 fn quorum(world: &World, found: &mut Facts) {
     let directory = format!("{LOG_DIRECTORY}/{}", MetadataLog::partition());
     let stored = members(world).map(|(id, node)| {

@@ -1,4 +1,5 @@
-//! Converts the records that a step appended to the KRaft metadata log into facts, grouped by subject.
+//! Formats the records that a step appended to the KRaft metadata log for comparison, grouped by the partition, broker
+//! or topic that they are about (their subject).
 //!
 //! The order of the records about one partition, broker or topic is deterministic. Their batching and timing are not,
 //! so the records of each subject are compared separately. Random ids, broker epochs (offsets in a log that is older
@@ -14,18 +15,20 @@ use kafka::raft::control_record::ControlRecord;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Fields that are left out of the comparison, because they vary between runs or only identify the subject.
+/// The fields of metadata records that are not compared with the real cluster's, because they vary between runs or only
+/// identify the broker or controller that the record is about.
 const IGNORED_FIELDS: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
 
 /// Fields that are 0 in every cluster that has never had ZooKeeper.
 const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
 
-/// Formatted metadata records, grouped by subject.
+/// Formatted metadata records, grouped by the partition, broker or topic that they are about.
 #[derive(Default)]
 pub(super) struct Appended(BTreeMap<String, Vec<String>>);
 
 impl Appended {
-    /// Adds a record in the JSON form of a recording: `type`, and the fields that are set.
+    /// Adds a metadata record in the JSON form that recordings of real clusters use: `type`, and the fields that are
+    /// set.
     pub fn add(&mut self, record: &Value) {
         let Some(fields) = record.as_object() else { return };
         let kind = record["type"].as_str().unwrap_or_default();
@@ -37,7 +40,8 @@ impl Appended {
         let subject = if let Some(partition) = text("partition") {
             partition.to_owned()
         } else if let Some(broker) = number("brokerId") {
-            // A broker reports its log directories at an unpredictable time, so these records are a separate subject.
+            // A broker reports its log directories at an unpredictable time, so these records are compared separately
+            // from its other records.
             match fields.contains_key("cordonedLogDirs") && kind == "BrokerRegistrationChange" {
                 true => format!("the directories of broker-{broker}"),
                 false => format!("broker-{broker}"),
@@ -73,13 +77,14 @@ impl Appended {
         lines[first..].sort_unstable();
     }
 
-    /// Returns one fact per subject, with the records appended about it.
+    /// Returns one text value for each partition, broker or topic, with the metadata records appended about it.
     pub fn facts(self) -> impl Iterator<Item = (About, String)> {
         self.0.into_iter().map(|(subject, lines)| (About::Appended(subject), lines.join(" ")))
     }
 }
 
-/// Replays the committed part of a metadata log. Returns the image, and facts for the records from offset `since` on.
+/// Replays the committed part of a metadata log. Returns the metadata image, and the records from offset `since` on,
+/// formatted for comparison.
 pub(super) fn read(batches: &[RecordBatch], committed_to: Offset, since: Offset) -> (MetadataImage, Facts) {
     let mut image = MetadataImage::default();
     let mut names = BTreeMap::new();
@@ -110,7 +115,7 @@ fn new_leader(batch: &RecordBatch) -> Option<BrokerId> {
     })
 }
 
-/// Converts a simulated metadata record to the JSON form of a recording.
+/// Converts a simulated metadata record to the JSON form that recordings of real clusters use.
 fn as_recorded(record: &MetadataRecord, names: &BTreeMap<TopicId, Topic>) -> Value {
     let ids = |ids: &[BrokerId]| json!(ids.iter().map(|id| id.0).collect::<Vec<_>>());
     let name = |id: &TopicId| names.get(id).map_or_else(|| "?".to_owned(), |topic| topic.name().to_owned());

@@ -1,14 +1,15 @@
-//! Detects features that a recording needs and the simulator lacks. Such a recording is not replayed.
+//! Detects Kafka features that a recorded real cluster used and the simulator lacks. Such a recording is not replayed.
 
 use super::file::Recording;
 use super::operation::Operation;
 
-/// Returns the first missing feature, as a phrase that follows "needs".
+/// Returns the first Kafka feature that the recorded cluster used and the simulator lacks, as a phrase that follows
+/// "needs".
 pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     let joins = |(name, value): &(String, String)| {
         name == "controller.quorum.auto.join.enable" && value.trim().eq_ignore_ascii_case("true")
     };
-    // Auto-join matters only if a controller stops being a voter.
+    // `controller.quorum.auto.join.enable` matters only if a controller stops being a voter.
     let loses_vote =
         |operation: &Operation| matches!(operation, Operation::RemoveVoter(_) | Operation::WipeAndFormat(_));
     let mut operations = recording.steps.iter().flat_map(|step| &step.operations);

@@ -1,13 +1,13 @@
 //! Replays recordings of real Kafka clusters in the simulator: `trial compare`.
 //!
 //! A recording lists, step by step, the operations on a cluster of some release and the state that the cluster had once
-//! it stopped changing. The script that made the recording is called the recorder.
+//! it stopped changing. The script that makes a recording is called the recording script, or recorder.
 //!
-//! 1. [`mod@file`] parses a recording strictly, and `then` converts its observations into [`facts`].
-//! 2. `play` runs the same operations on a simulated cluster of that release and waits as the recorder did. `look`
-//!    collects the same facts from the simulated cluster.
-//! 3. [`compare`] compares the facts. Where a real cluster has a race (`race`: who notices an expired session first,
-//!    whose fetch arrives first, the timer phase at which a fault happens, the order in which brokers stop), it
+//! 1. [`mod@file`] parses a recording strictly, and `then` converts its observations into state values ([`facts`]).
+//! 2. `play` runs the same operations on a simulated cluster of that release and waits as the recording script did.
+//!    `look` reads the same state values from the simulated cluster.
+//! 3. [`compare`] compares the values. Where a real cluster has a race (`race`: which node notices an expired session
+//!    first, which fetch arrives first, the timer phase at which a fault happens, the order in which brokers stop), it
 //!    searches for the recorded outcome and reports what had to be forced. Nothing else may differ.
 
 mod answers;

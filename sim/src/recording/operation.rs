@@ -1,4 +1,4 @@
-//! Parses the operations of a recording and their recorded results.
+//! Parses the operations in a recording of a real cluster, and their recorded results.
 //!
 //! An operation is a JSON object with one verb. Its arguments are nested under the verb or are sibling keys. Topic and
 //! producer settings are validated against Kafka's own definitions before anything is replayed.
@@ -53,7 +53,7 @@ pub enum Operation {
         settings: Vec<(String, String)>,
         /// The values of the records.
         values: Vec<String>,
-        /// Whether a new producer was created for this operation, if the recording says so.
+        /// Whether a new producer was created for this operation, if the recording of the real cluster says so.
         fresh: Option<bool>,
     },
     /// These nodes are killed with SIGKILL.
@@ -73,7 +73,7 @@ pub enum Operation {
     Resume(Vec<i32>),
     /// The disks of these controllers are wiped and formatted as for a new cluster.
     WipeAndFormat(Vec<i32>),
-    /// The recorder waits for this long.
+    /// The script that records the real cluster waits for this long.
     Wait(Micros),
     /// The settings of a topic are changed. A value of `None` removes the setting.
     Set(Topic, Vec<(String, Option<String>)>),
@@ -136,7 +136,8 @@ impl Operation {
     }
 }
 
-/// The verbs of operations, each with the sibling keys that it allows in addition to [`ALWAYS`].
+/// The verbs that name operations in a recording file, each with the sibling JSON keys that it allows in addition to
+/// [`ALWAYS`].
 const VERBS: &[(&str, &[&str])] = &[
     ("create_topic", &[]),
     ("delete_topic", &[]),
@@ -166,13 +167,13 @@ const VERBS: &[(&str, &[&str])] = &[
     ("describe_group", &["offsets"]),
 ];
 
-/// The keys that any operation may have: its result, its duration and a note.
+/// The JSON keys that any operation in a recording file may have: its result, its duration and a note.
 const ALWAYS: &[&str] = &["told", "after_ms", "took_ms", "note"];
 
 /// The exit code of a process that shut down cleanly after SIGTERM.
 const SIGTERM: i64 = 143;
 
-/// The context for parsing the operations of one recording.
+/// The context for parsing the operations of one recording of a real cluster.
 pub(super) struct Reader<'a> {
     pub era: &'a Era,
     pub client_era: &'a Era,
@@ -182,7 +183,7 @@ pub(super) struct Reader<'a> {
     pub group: RefCell<String>,
     /// The names of the producers created so far.
     pub producers: RefCell<BTreeSet<String>>,
-    /// The results of calls that were not awaited. They are compared in the next step.
+    /// The results of producer calls that the recording script did not wait for. They are compared in the next step.
     pub late: RefCell<Vec<Done>>,
 }
 
@@ -225,7 +226,7 @@ impl Reader<'_> {
             "kill" => Operation::Kill(self.known(of)?),
             "shutdown" => match at.get("exit").map(|code| code.integer()).transpose()? {
                 None | Some(0 | SIGTERM) => Operation::Shutdown(self.known(of)?),
-                // The process did not shut down in time and was killed.
+                // Any other exit code means that the process did not shut down in time and was killed.
                 Some(_) => Operation::Kill(self.known(of)?),
             },
             "pause" => Operation::Pause(self.known(of)?),
@@ -267,7 +268,7 @@ impl Reader<'_> {
         })
     }
 
-    /// Reads node ids, and checks that each is a broker or controller of this recording.
+    /// Reads node ids, and checks that each is a broker or controller of the recorded real cluster.
     pub(super) fn known(&self, at: &At<'_>) -> Result<Vec<i32>, Found> {
         let nodes = at.nodes()?;
         match nodes.iter().find(|id| !self.brokers.contains(id) && !self.controllers.contains(id)) {
@@ -299,7 +300,8 @@ impl Reader<'_> {
         let to = of.need("to")?.partition()?;
         let values = of.need("values")?.texts()?;
         let fresh = of.get("fresh").or_else(|| beside.get("fresh")).map(|yes| yes.yes_or_no()).transpose()?;
-        // KRaft recordings mark every new producer, so an unmarked producer is not new.
+        // Recordings of real KRaft clusters mark every newly created producer, so a producer without the mark is a
+        // reused one.
         let fresh = fresh.or_else(|| (!self.controllers.is_empty()).then_some(false));
         let mut settings = Vec::new();
         for (name, value) in of.entries()? {
@@ -307,7 +309,8 @@ impl Reader<'_> {
                 settings.push((name.to_owned(), value.setting()?));
             }
         }
-        // `delivery.timeout.ms` must not be below `request.timeout.ms` (default 30 s), so the recorder lowered both.
+        // `delivery.timeout.ms` must not be below `request.timeout.ms` (default 30 s), so the script that recorded the
+        // real cluster lowered both.
         let given =
             |name: &str| settings.iter().find(|(known, _)| known == name).map(|(_, value)| value.clone());
         let delivery =

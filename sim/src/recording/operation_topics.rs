@@ -1,4 +1,5 @@
-//! Parses the topic operations of a recording: creating topics, changing their settings and reassigning partitions.
+//! Parses the topic operations in a recording of a real cluster: creating topics, changing their settings and
+//! reassigning partitions.
 
 use super::file::setting;
 use super::operation::{Operation, Reader};

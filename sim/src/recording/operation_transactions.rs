@@ -1,4 +1,4 @@
-//! Parses the operations of a recording that concern transactional producers and transaction markers.
+//! Parses the operations in a recording of a real cluster that concern transactional producers and transaction markers.
 
 use super::file::setting;
 use super::operation::{Done, Operation, Reader};
@@ -42,7 +42,7 @@ pub enum TransactionOperation {
     ReleaseMarkers(Vec<i32>),
 }
 
-/// The verbs of transaction operations, each with the sibling keys that it allows.
+/// The verbs that name transaction operations in a recording file, each with the sibling JSON keys that it allows.
 pub(super) const VERBS: &[(&str, &[&str])] = &[
     ("producer", &["settings"]),
     ("init", &["not_awaited"]),

@@ -1,11 +1,12 @@
-//! Replays the operations of a recording on a simulated cluster.
+//! Replays the operations that were recorded on a real cluster on a simulated cluster.
 //!
 //! 1. With ZooKeeper, the broker that the recording shows as the first controller starts first, as in a scenario.
 //!    `play_quorum` covers what differs with KRaft.
-//! 2. Each operation uses a new client, as the recorder's script does. Records are sent one at a time, each after the
+//! 2. Each operation uses a new client, as the recording script does. Records are sent one at a time, each after the
 //!    previous send has completed.
-//! 3. After the last operation of a step, the replay waits until the sessions of dead brokers have expired and no fact
-//!    has changed for a second. After a fault it waits at least [`DELAYED_EFFECTS_WAIT`] for delayed effects.
+//! 3. After the last operation of a step, the replay waits until the sessions of dead brokers have expired and the
+//!    cluster's state has not changed for a second. After a fault it waits at least [`DELAYED_EFFECTS_WAIT`] for
+//!    delayed effects.
 
 use super::answers;
 use super::checkpoints::LateCheckpoints;
@@ -25,7 +26,7 @@ use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 
-/// The time without changes after which the recorder considered the cluster stable.
+/// The time without changes after which the script that recorded the real cluster considered it stable.
 pub(super) const QUIET: Micros = Micros::from_millis(1000);
 /// The interval at which the cluster state is polled.
 pub(super) const LOOK: Micros = Micros::from_millis(100);
@@ -33,7 +34,7 @@ pub(super) const LOOK: Micros = Micros::from_millis(100);
 const DELAYED_EFFECTS_WAIT: Micros = Micros::from_millis(10_000);
 /// The timeout of every wait during a replay.
 pub(super) const PATIENCE: Micros = Micros::from_millis(300_000);
-/// A simulated cluster on which a recording is replayed.
+/// A simulated cluster on which a recording of a real cluster is replayed.
 #[derive(Clone)]
 pub(super) struct Player<'a> {
     pub(super) recording: &'a Recording,
@@ -44,9 +45,10 @@ pub(super) struct Player<'a> {
     pub(super) refused: Option<OperatorError>,
     /// The end of the metadata log when the current step started.
     pub(super) since: Offset,
-    /// The state kept between the steps of a recording of transactions.
+    /// The state that is kept between steps while replaying transactions recorded on a real cluster.
     pub(super) watched: TransactionReplayState,
-    /// The checkpoints that a recorder may have read too early after the last step.
+    /// The high watermark checkpoints that may have been read on the real cluster before they were rewritten, after the
+    /// last step.
     pub(super) checkpoints: LateCheckpoints,
 }
 
@@ -151,7 +153,7 @@ impl<'a> Player<'a> {
         self.until(PATIENCE, &down);
     }
 
-    /// Returns the current facts of the simulated cluster.
+    /// Returns the current state of the simulated cluster, formatted for comparison with the real one.
     pub fn facts(&self) -> Facts {
         if self.recording.coordinators.is_some() {
             return self.facts_of_transactions();
@@ -212,7 +214,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Waits until no fact has changed for a second. With `wait`, also waits for delayed effects and session expiry.
+    /// Waits until the cluster's state has not changed for a second. With `wait`, also waits for delayed effects and
+    /// session expiry.
     fn settle(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
@@ -333,7 +336,8 @@ impl<'a> Player<'a> {
     }
 }
 
-/// Returns whether the recorder waits for the effects of an operation before the next operation of the same step.
+/// Returns whether the script that recorded the real cluster waits for the effects of an operation before the next
+/// operation of the same step.
 fn waits(operation: &Operation) -> bool {
     !matches!(operation, Operation::Kill(_) | Operation::Pause(_) | Operation::Produce { .. })
 }

@@ -1,4 +1,5 @@
-//! Replays the recorder's clients: short-lived producers, and a consumer that reads a whole partition.
+//! Replays the clients that were used on a recorded real cluster: short-lived producers, and a consumer that reads a
+//! whole partition.
 
 use super::cluster::producer_name;
 use super::facts::NOTHING;

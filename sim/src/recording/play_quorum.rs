@@ -1,7 +1,8 @@
-//! Replays a recording of a KRaft cluster.
+//! Replays a recording of a real KRaft cluster.
 //!
 //! 1. Startup is repeated with different seeds until the controller that the recording shows as active is elected.
-//! 2. The operations of a step run without pauses, except that the recorder waited for a started broker to be ready.
+//! 2. The operations of a step run without pauses, except that the recording script waited for a started broker to be
+//!    ready.
 //! 3. A step is complete when it has lasted as long as in the recording, every stopped broker is fenced, and nothing
 //!    has changed for a second.
 
@@ -22,18 +23,22 @@ use kafka::command::Command;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
 
-/// The longest time that a recorder waited for the controller's periodic scan for unclean elections.
+/// The longest time that the script recording a real cluster waited for the controller's periodic scan for unclean
+/// elections.
 const SCAN: Micros = Micros::from_millis(25_000);
 
-/// The maximum number of startups that are tried until the recorded controller wins the election.
+/// The maximum number of cluster startups that are tried until the controller that was active in the real cluster wins
+/// the election.
 const ELECTIONS: u64 = 100;
-/// How long a recorder waited for an expected state.
+/// How long the script recording a real cluster waited for an expected state.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// How much later than in the recording an event may happen because of timer phases.
+/// How much later an event may happen in the simulator than on the recorded real cluster, because periodic timers are
+/// in a different phase.
 const LATER: Micros = Micros::from_millis(3000);
 
 impl<'a> Player<'a> {
-    /// Starts a KRaft cluster in which the recorded controller is active.
+    /// Starts a simulated KRaft cluster whose active controller is the one that was active in the recorded real
+    /// cluster.
     pub(super) fn of_quorum(recording: &'a Recording) -> Player<'a> {
         let first =
             recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::ActiveController));
@@ -194,7 +199,7 @@ impl<'a> Player<'a> {
     }
 }
 
-/// What the recorder waited for before the next operation of a step.
+/// What the script recording a real cluster waited for before the next operation of a step.
 enum Pause {
     None,
     UntilKnown,

@@ -1,4 +1,4 @@
-//! Replays a recording of transactions.
+//! Replays a recording of transactions on a real cluster.
 //!
 //! 1. The two internal topics have one partition each. They are created before the first step, with the recorded
 //!    coordinators as their preferred leaders.
@@ -41,7 +41,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const ISOLATION_LEVELS: [&str; 2] = ["read_uncommitted", "read_committed"];
 /// The maximum wait until exactly the running brokers are registered.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// The extra delay with which the recorder may have read the cluster state.
+/// The extra delay with which the state of the real cluster may have been read when it was recorded.
 const LATER: Micros = Micros::from_millis(5000);
 /// A consumer that has received nothing for this long has read all records.
 const READING: Micros = Micros::from_millis(2000);
@@ -59,12 +59,12 @@ enum Asked {
 /// The state that a replay of transactions keeps between steps.
 #[derive(Clone, Default)]
 pub(super) struct TransactionReplayState {
-    /// The facts collected after the last step.
+    /// The state of the simulated cluster that was read after the last step.
     shown: Facts,
     baselines: Baselines,
     ends: Ends,
     producers: BTreeMap<String, NodeId>,
-    /// The message rules that hold back WriteTxnMarkers, each with its destination broker.
+    /// The network fault rules that hold back WriteTxnMarkers requests, each with its destination broker.
     held: Vec<(i32, MessageRuleId)>,
     /// The pending calls, each with its result once that has arrived.
     open: BTreeMap<Asked, Option<String>>,
@@ -121,7 +121,7 @@ impl Player<'_> {
         self.watched.ends = look_transactions::ends(&self.world);
     }
 
-    /// Returns the facts collected after the last step.
+    /// Returns the state of the simulated cluster that was read after the last step.
     pub(super) fn facts_of_transactions(&self) -> Facts {
         self.watched.shown.clone()
     }
@@ -182,8 +182,8 @@ impl Player<'_> {
         self.watched.shown = found;
     }
 
-    /// Returns the committed offsets of the groups and partitions that the recording lists. From 2.5, a consumer
-    /// retries while a transaction has a pending offset commit (KIP-447), and finally times out.
+    /// Returns the committed offsets of the groups and partitions that the recording of the real cluster lists. From
+    /// 2.5, a consumer retries while a transaction has a pending offset commit (KIP-447), and finally times out.
     fn committed(&self) -> Facts {
         let seen = self.recording.steps.iter().filter_map(|step| step.then.as_ref());
         let asked: BTreeSet<&About> = seen.flat_map(|then| then.facts.keys()).collect();
@@ -346,7 +346,8 @@ impl Player<'_> {
         }
     }
 
-    /// Discards the requests that these rules hold back if the coordinator that sent them is down.
+    /// Discards the WriteTxnMarkers requests that these network fault rules hold back, if the coordinator that sent
+    /// them is down.
     fn drop_markers_of_dead_coordinators(&mut self, held: &[(i32, MessageRuleId)]) {
         let nodes = &self.world.nodes;
         let connections = &mut self.world.kernel.network.connections;

@@ -1,4 +1,4 @@
-//! The races of a real cluster, whose outcomes the comparison varies to match a recording.
+//! The races of a real cluster. The simulator tries their different outcomes to match a recording of that cluster.
 //!
 //! An outcome is forced by changing what decides it in reality: the messages of one node take longer, a step starts at
 //! a different phase of periodic timers (session expiry, the leader's check for lagging followers), or the state is
@@ -11,7 +11,7 @@ use super::{race_quorum, race_transactions};
 use kafka::time::Micros;
 use std::fmt;
 
-/// The timing variations with which one step is played.
+/// The timing variations with which one step of a real cluster's recording is replayed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Race {
     /// The delay before the step starts.
@@ -20,7 +20,7 @@ pub(super) struct Race {
     pub phase: Micros,
     /// The node or links that are slowed down during the step.
     pub slow: Option<Slow>,
-    /// When the recorder read the cluster state.
+    /// When the state of the real cluster is assumed to have been read.
     pub read_time: ReadTime,
     /// Whether the producer of an earlier step is reused, with its cached metadata.
     pub same_client: bool,
@@ -41,12 +41,12 @@ pub(super) struct Race {
 /// The pauses between the operations of a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Pace {
-    /// The pauses that recorders usually make.
+    /// The pauses that the scripts which record real clusters usually make between operations.
     #[default]
     Usual,
     /// After a fault, the next operation starts as soon as the controllers have noticed which brokers are running.
     Known,
-    /// No pause where recorders usually wait, and a pause where they usually do not.
+    /// No pause where the scripts that record real clusters usually wait, and a pause where they usually do not.
     Other,
 }
 
@@ -59,34 +59,35 @@ pub(super) enum Drawn {
     Placement,
 }
 
-/// When the recorder read the cluster state after a step.
+/// When the script that recorded a real cluster read its state after a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum ReadTime {
-    /// After all delayed effects of the step had had time to happen.
+    /// The state was read after all delayed effects of the step had had time to happen.
     #[default]
     Settled,
-    /// As soon as nothing had changed for a second.
+    /// The state was read as soon as nothing had changed for a second.
     Soon,
-    /// A few seconds after the last event that the recorder saw.
+    /// The state was read a few seconds after the last event that the recording script saw.
     Later,
-    /// After the controller's next periodic scan for partitions without a leader.
+    /// The state was read after the controller's next periodic scan for partitions without a leader.
     AfterScan,
-    /// Immediately, because nothing that the recorder watches had changed for a second already.
+    /// The state was read immediately, because nothing that the recording script watches had changed for a second
+    /// already.
     AtOnce,
 }
 
 /// The node or links that are slowed down during a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Slow {
-    /// The links between ZooKeeper and all brokers except this one.
+    /// The links between ZooKeeper and all brokers except this one are slow.
     ZooKeeperBut(i32),
-    /// The link between ZooKeeper and this broker.
+    /// The link between ZooKeeper and this broker is slow.
     ZooKeeper(i32),
-    /// The links between this broker and the other brokers.
+    /// The links between this broker and the other brokers are slow.
     Peers(i32),
-    /// The CPU of this broker.
+    /// The CPU of this broker is slow.
     Cpu(i32),
-    /// The responses to this broker's ControlledShutdown requests, so that its shutdown takes longer.
+    /// The responses to this broker's ControlledShutdown requests are delayed, so that its shutdown takes longer.
     Leave(i32),
 }
 
@@ -94,9 +95,9 @@ pub(super) enum Slow {
 pub(super) const SLOWER: Micros = Micros::from_millis(150);
 /// The factor by which the CPU of a slowed broker is slower.
 pub(super) const BUSIER: u32 = 2000;
-/// The number of timer phases that are tried.
+/// The number of start delays that are tried for a step, so that it starts at different phases of periodic timers.
 const PHASES: u64 = 8;
-/// The interval between the timer phases that are tried.
+/// The difference between two successive start delays that are tried for a step.
 pub(super) const PHASE: Micros = Micros::from_millis(270);
 
 impl Race {
@@ -196,7 +197,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let mut all = vec![plain.clone()];
     let operations = || step.operations.iter().map(|done| &done.operation);
     if step.operations.is_empty() {
-        // The recorder only waited: until the cluster was stable, not at all, or for delayed effects.
+        // In a step without operations the recording script only waited. Try each kind of wait: until the cluster was
+        // stable, not at all, or for delayed effects.
         let read_time = [ReadTime::Settled, ReadTime::AtOnce, ReadTime::Later];
         return read_time.map(|read_time| Race { read_time, ..plain.clone() }).to_vec();
     }
@@ -257,7 +259,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     all
 }
 
-/// The controller that the recording shows after a step.
+/// Returns the broker that was the controller of the real cluster after a step.
 fn recorded_controller(step: &Step, brokers: &[i32]) -> Option<i32> {
     let shown = step.then.as_ref()?.facts.get(&About::Controller)?;
     shown.parse().ok().filter(|id| brokers.contains(id))

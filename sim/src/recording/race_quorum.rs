@@ -7,9 +7,11 @@ use super::operation::Operation;
 use super::race::{Drawn, PHASE, Pace, Race, ReadTime, Slow};
 use kafka::time::Micros;
 
-/// The number of seeds that are tried. Each of three controllers wins half of the elections that it can win.
+/// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. Each
+/// of three controllers wins half of the elections that it can win.
 const DRAWS: u64 = 12;
-/// The number of timer phases that are tried. They cover the broker heartbeat interval of two seconds.
+/// The number of start delays that are tried for a step, so that it starts at different timer phases. They cover the
+/// broker heartbeat interval of two seconds.
 const PHASES: u64 = 8;
 /// The start-up times that are tried for a restarted broker. A JVM takes a few seconds.
 const STARTUPS: [i64; 7] = [500, 1000, 1500, 2000, 2500, 3000, 3500];
@@ -79,7 +81,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     all
 }
 
-/// Returns whether the recorder may have waited for the effects of an operation. Recordings do not say.
+/// Returns whether the script that recorded the real cluster may have waited for the effects of an operation.
+/// Recordings do not say whether it did.
 pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     matches!(
         operation,

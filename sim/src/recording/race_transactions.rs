@@ -1,10 +1,11 @@
-//! The races in a recording of transactions: timer phases, which broker is slow, and when the state was read.
+//! The races in a real cluster that runs transactions: timer phases, which broker is slow, and when the state was read.
 
 use super::file::{Recording, Step};
 use super::race::{PHASE, Race, ReadTime, Slow, has_delayed_effects};
 use kafka::time::Micros;
 
-/// The number of phases of the brokers' periodic timers that are tried.
+/// The number of start delays that are tried for a step, so that it starts at different phases of the brokers' periodic
+/// timers.
 const PHASES: u64 = 6;
 
 /// Returns the timing variations to try for a step, starting with the default timing.
@@ -18,7 +19,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let slow = recording.brokers.iter().map(|broker| Slow::Peers(*broker));
     all.extend(slow.map(|slow| Race { slow: Some(slow), ..plain.clone() }));
     all.extend((1..PHASES).map(|phase| Race { phase: Micros(phase * PHASE.0), ..plain.clone() }));
-    // These variations decide which broker becomes the controller, and which learns of an election late.
+    // Slowing down a broker decides which broker becomes the controller, and which broker learns of an election late.
     let mut ways: Vec<fn(i32) -> Slow> = vec![Slow::Cpu];
     if recording.controllers.is_empty() {
         ways.push(Slow::ZooKeeperBut);

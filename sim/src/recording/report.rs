@@ -9,7 +9,7 @@ const CONTEXT: usize = 40;
 /// The maximum number of characters shown of each differing value.
 const LONGEST: usize = 400;
 
-/// Formats the result of a comparison.
+/// Formats the result of comparing a real cluster's recording with the simulated cluster.
 pub fn told(recording: &Recording, comparison: &Comparison) -> String {
     let name = &recording.source.name;
     let steps = recording.steps.len();
@@ -45,7 +45,7 @@ pub fn told(recording: &Recording, comparison: &Comparison) -> String {
     text
 }
 
-/// Formats the state of the simulated cluster step by step, listing only the facts that changed.
+/// Formats the state of the simulated cluster step by step, listing only the values that changed.
 pub fn shown(recording: &Recording, all: &[Shown]) -> String {
     let mut text = format!("{}\n", recording.source.name);
     let mut before = None;

@@ -1,4 +1,4 @@
-//! Parses the recorded cluster state into facts: the `then` of a step, and `final`.
+//! Parses the state of a real cluster from a recording file: the `then` key of a step, and the `final` key.
 
 use super::facts::{self, About, Facts, NOTHING};
 use super::reader::At;
@@ -7,20 +7,21 @@ use crate::scenario::source::{Found, Path};
 use kafka::ids::{Topic, TopicPartition};
 use std::collections::BTreeMap;
 
-/// The recorded facts of one observation, and their locations in the file.
+/// The state of a real cluster at one observation, and the location of each value in the recording file.
 #[derive(Clone, Debug, Default)]
 pub struct Seen {
-    /// The recorded facts.
+    /// The state values that were recorded on the real cluster, such as leaders, ISRs and logs.
     pub facts: Facts,
-    /// The JSON path of each fact.
+    /// The JSON path of each state value in the recording file.
     pub places: BTreeMap<About, Path>,
-    /// The sections that the recording lists completely. Anything missing from them did not exist in the cluster.
+    /// The sections of the cluster state that the recording file lists completely. Anything missing from them did not
+    /// exist in the real cluster.
     pub whole: Vec<Whole>,
     /// The time of the last observed event, in milliseconds after the start of the step.
     pub after: i64,
 }
 
-/// A section of an observation that is listed completely.
+/// A section of the real cluster's state that a recording file lists completely.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Whole {
     /// The state znodes of all partitions of a topic.
@@ -29,11 +30,11 @@ pub enum Whole {
     Metadata(Topic),
     /// The logs of all replicas of a topic.
     Logs(Topic),
-    /// All facts of this kind, for every topic.
+    /// All state values of this kind, for every topic.
     All(Kind),
 }
 
-/// A kind of fact that a KRaft recording lists either completely or not at all.
+/// A kind of state that the recording of a real KRaft cluster lists either completely or not at all.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The partition states after replaying the metadata log.
@@ -59,7 +60,8 @@ impl Seen {
     }
 }
 
-/// Parses the `then` of a step. Partitions that are given only by number belong to `topic`.
+/// Parses the `then` key of a step: the state of the real cluster after the step. Partitions that are given only by
+/// number belong to `topic`.
 pub(super) fn then(at: &At<'_>, topic: Option<Topic>) -> Result<Seen, Found> {
     at.only(&[
         "alive",
@@ -115,7 +117,8 @@ pub(super) fn metadata(one: &At<'_>) -> Result<String, Found> {
     Ok(facts::with_error(facts::metadata(leader, epoch, replicas, isr), error))
 }
 
-/// Parses `final`, which is nested by topic, partition and broker.
+/// Parses the `final` key: the contents of the real cluster's disks after shutdown, nested by topic, partition and
+/// broker.
 pub(super) fn last(at: &At<'_>) -> Result<Seen, Found> {
     let mut seen = Seen::default();
     for (topic, partitions) in at.entries()? {

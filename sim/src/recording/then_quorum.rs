@@ -10,7 +10,7 @@ use super::reader::At;
 use super::then::{self, Kind, Seen, Whole};
 use crate::scenario::source::Found;
 
-/// Parses the parts of `then` that only KRaft recordings have.
+/// Parses the parts of a step's resulting state (`then`) that only recordings of KRaft clusters have.
 pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     if let Some(registrations) = at.get("registrations") {
         for (id, one) in registrations.entries()? {
@@ -31,7 +31,7 @@ pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     }
     if let Some(quorum) = at.get("quorum") {
         self::quorum(&quorum, seen)?;
-        // A KRaft recording lists all logs and partitions.
+        // The recording of a real KRaft cluster lists all logs and partitions.
         if let Some(replicas) = at.get("replicas") {
             seen.whole(Whole::All(Kind::Logs));
             replicas.entries()?;

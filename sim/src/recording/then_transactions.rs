@@ -9,7 +9,7 @@ use super::transaction_facts::{
 use crate::scenario::source::Found;
 use std::collections::BTreeMap;
 
-/// Parses the `then` of a step in a recording of transactions.
+/// Parses the state after a step (`then`) in a recording of transactions on a real cluster.
 pub(super) fn then(at: &At<'_>, baselines: &mut Baselines) -> Result<Seen, Found> {
     at.only(&[
         "alive",
@@ -245,7 +245,7 @@ mod tests {
             let operations = recording.steps[step].operations.iter();
             operations.map(|done| done.told.as_deref()).collect::<Vec<_>>()
         };
-        // The result of a call that was not awaited is compared in the next step.
+        // The result of a producer call that the recording script did not wait for is compared in the next step.
         assert_eq!(told(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
         assert_eq!(told(1), [Some("KafkaException"), Some("offset 0")]);
     }

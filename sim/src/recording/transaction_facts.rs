@@ -186,7 +186,7 @@ impl Baselines {
 }
 
 impl Shown {
-    /// Converts the observation into facts.
+    /// Converts the observed transaction state into text values for comparison.
     pub fn facts(&self, baselines: &mut Baselines) -> Facts {
         let mut found = Facts::new();
         let states = self.states.iter().map(|record| baselines.state(record)).collect();
@@ -250,7 +250,8 @@ mod tests {
         }
     }
 
-    /// Returns the facts of two steps in a cluster whose producer ids, offsets and epochs start at the given values.
+    /// Returns the formatted state after two steps, in a cluster whose producer ids, offsets and epochs start at the
+    /// given values.
     fn told(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
         let mut baselines = Baselines::default();
         let one = Shown { states: vec![record(producers[0], offset, epoch)], ..Shown::default() };

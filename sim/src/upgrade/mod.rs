@@ -1,5 +1,5 @@
-//! The upgrade report: every behaviour in which two releases differ ([`kafka::fixes`]), and the stories that show the
-//! differences.
+//! The upgrade report: every behaviour in which two releases differ ([`kafka::fixes`]), and the built-in scenarios
+//! (stories) that show the differences.
 //!
 //! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other rule changes, and defaults.
 //! 2. `stories` looks for a story that ends differently because of a change. It runs the story in both releases, and in
@@ -29,22 +29,22 @@ pub struct Upgrade {
     pub gone: Vec<&'static Fix>,
     /// The bugs that the upgrade introduces.
     pub new: Vec<&'static Fix>,
-    /// The rule changes that no fixed or new bug explains.
+    /// The changes in release-dependent rules of behaviour that no fixed or new bug explains.
     pub decisions: Vec<Decision>,
     /// The settings whose defaults differ, or that only one of the releases has.
     pub settings: Vec<Setting>,
 }
 
-/// A rule that has different values in the two releases.
+/// A release-dependent rule of behaviour that has different values in the two releases of an upgrade.
 #[derive(Clone, Debug)]
 pub struct Decision {
-    /// The name of the rule.
+    /// The name of the release-dependent rule.
     pub rule: &'static str,
-    /// The description of what the rule decides.
+    /// The description of the behaviour that the release-dependent rule decides.
     pub about: &'static str,
-    /// The rule's value before the upgrade.
+    /// The value of the release-dependent rule before the upgrade.
     pub before: RuleValue,
-    /// The rule's value after the upgrade.
+    /// The value of the release-dependent rule after the upgrade.
     pub after: RuleValue,
 }
 
@@ -79,8 +79,8 @@ impl Upgrade {
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
-        // If a bug was both introduced and fixed between the two releases, its rule may change value without changing
-        // behaviour.
+        // If a bug was both introduced and fixed between the two releases, the release-dependent rule that models it
+        // may change its value without changing behaviour.
         let is_past = |rule: &str, value: &RuleValue| {
             let came_later =
                 |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);
@@ -94,7 +94,11 @@ impl Upgrade {
         let mut decisions = Vec::new();
         for (index, info) in Rules::list().iter().enumerate() {
             let value = |name: &str| {
-                *info.values.iter().find(|value| value.name == name).expect("a rule lists its values")
+                *info
+                    .values
+                    .iter()
+                    .find(|value| value.name == name)
+                    .expect("a release rule's value is in its list of values")
             };
             let (before, after) = (old[index].1, other[index].1);
             let (before, after) = (value(before), value(after));
@@ -111,7 +115,7 @@ impl Upgrade {
         Upgrade { from, to, gone, new, decisions, settings: all.filter_map(defaults).collect() }
     }
 
-    /// Returns why a rule changed: one sentence for each KIP or KAFKA number.
+    /// Returns why a release-dependent rule changed in this upgrade: one sentence for each KIP or KAFKA number.
     pub fn because_of(&self, rule: &str) -> Vec<String> {
         let flaws = self.gone.iter().chain(&self.new).filter(|fix| fix.rules().contains(&rule));
         let told: Vec<String> =
@@ -124,7 +128,7 @@ impl Upgrade {
         }
     }
 
-    /// Returns those of `rules` that have different values in the two releases.
+    /// Returns the release-dependent rules in `rules` that have different values in the two releases.
     fn changed(&self, rules: &[&'static str]) -> Vec<&'static str> {
         let (old, other) = (Rules::of(self.from).values(), Rules::of(self.to).values());
         let differs = |rule: &&str| {

@@ -56,7 +56,7 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     page.text
 }
 
-/// Returns the story that shows this fix, and not just another fix of the same issue.
+/// Returns the built-in scenario that demonstrates this fix, and not just another fix with the same issue number.
 fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
     stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
 }

@@ -1,4 +1,4 @@
-//! Finds stories that end differently because of an upgrade.
+//! Finds built-in scenarios (stories) that end differently because of an upgrade.
 //!
 //! A story is a candidate for an issue if its `read` list names the issue, or names a rule that no other issue of the
 //! upgrade changes. (A story about one fix of a rule says nothing about the rule's other fixes.) Each candidate is run
@@ -20,34 +20,36 @@ use kafka::time::Micros;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// A story that shows a change.
+/// A built-in scenario that demonstrates a change between two releases.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Seen {
-    /// The name of the story.
+    /// The name of the built-in scenario.
     pub story: &'static str,
-    /// The story's result before and after the upgrade, as text.
+    /// The scenario's result before and after the upgrade, as text.
     pub came: [String; 2],
-    /// The rules that make the difference. The same issue may also have fixed other behaviour.
+    /// The release-dependent rules that change the scenario's result. The same Kafka issue may also have fixed other
+    /// behaviour.
     pub rules: Vec<&'static str>,
 }
 
 /// The result of a run, reduced to what matters to users.
 #[derive(Clone, Debug)]
 struct RunSummary {
-    /// A count for each kind of damage, the most severe kind first.
+    /// A count for each kind of harm (violations, lost records, failed requests and so on), the most severe kind first.
     damage: Vec<u64>,
     /// The violations and losses, as text.
     judged: String,
-    /// The client figures, as text.
+    /// The client statistics of the run, as text.
     clients: String,
 }
 
-/// The event limit of one run. Built-in stories need far fewer events.
+/// The maximum number of simulator events in one run. Built-in scenarios need far fewer.
 const MOST_EVENTS: u64 = 300_000;
 
 impl RunSummary {
-    /// Runs a story in `release`, with the values that `rules` have in `old`. Returns `None` if the run does not
-    /// finish, or if the story overrides rules itself and so does not represent the release.
+    /// Runs a scenario in `release`, with the values that the release-dependent `rules` have in release `old`. Returns
+    /// `None` if the run does not finish, or if the scenario overrides rules itself and so does not represent the
+    /// release.
     fn of(
         ready: &ValidScenario,
         release: Release,
@@ -94,7 +96,7 @@ impl RunSummary {
         })
     }
 
-    /// Describes two results by their verdicts, or by their client figures if the verdicts are equal.
+    /// Describes two results by their violations and losses or, if those are equal, by their client statistics.
     fn apart(one: &RunSummary, other: &RunSummary) -> [String; 2] {
         match one.judged == other.judged {
             true => [one.clients.clone(), other.clients.clone()],
@@ -106,7 +108,7 @@ impl RunSummary {
 /// Waiting times are compared in units of this duration.
 const WAIT_UNIT: Micros = Micros(5_000_000);
 
-/// A story that ends differently in the two releases, with both results.
+/// A built-in scenario that ends differently in the two releases, with both results.
 struct DifferingStory {
     ready: [ValidScenario; 2],
     came: [RunSummary; 2],
@@ -127,7 +129,7 @@ fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
 pub(crate) struct Effect {
     /// Whether the result for clients is worse after the upgrade.
     pub is_worse: bool,
-    /// The rules that each cause the difference alone.
+    /// The release-dependent rules whose change alone is enough to change the scenario's result.
     pub rules: Vec<&'static str>,
 }
 
@@ -153,7 +155,8 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
-/// Returns each rule for which `is_so` holds with that rule alone. Searches by bisection.
+/// Returns each release-dependent rule for which the test `is_so` is true when given only that rule. Searches by
+/// bisection.
 fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),
@@ -163,7 +166,8 @@ fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> boo
     }
 }
 
-/// Returns a story for each change that one shows, keyed by the change's KIP or KAFKA number.
+/// For each change in the upgrade, returns a built-in scenario that demonstrates it, if there is one. The keys are KIP
+/// or KAFKA numbers.
 pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     let stories = Story::all();
     let changes: Vec<(&'static Fix, Vec<&'static str>)> = upgrade
@@ -194,13 +198,13 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     );
     let shows = |change: &(&'static Fix, Vec<&'static str>)| {
         let (fix, rules) = change;
-        // Prefer a story that names the issue to one that only names the rule.
+        // Prefer a scenario that cites the Kafka issue to one that only cites the release-dependent rule.
         let mut candidates: Vec<&&Story> =
             told.iter().filter(|story| differ.contains_key(story.name) && tells(story, change)).collect();
         candidates.sort_by_key(|story| !story.read.contains(&fix.number));
         candidates.into_iter().find_map(|story| {
             let DifferingStory { ready: [old, new], came: [before, after] } = &differ[story.name];
-            // A story shows a bug only if it ends worse in the release that has the bug.
+            // A scenario demonstrates a bug only if it ends worse in the release that has the bug.
             let is_shown = (before.damage > after.damage) == fix.is_flaw_of(upgrade.from);
             let changes = |ready, release, other, came: &RunSummary| {
                 RunSummary::of(ready, release, rules, other)

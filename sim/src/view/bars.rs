@@ -1,5 +1,5 @@
-//! Renders a sweep as an HTML page, with bars for each value: what happened to the records, and how long clients
-//! waited.
+//! Renders the results of `trial sweep` as an HTML page, with bars for each value of the setting: what happened to the
+//! records, and how long clients waited.
 
 use super::page::{escaped, filled};
 use crate::scenario::sweep::{Bars, Row};
@@ -7,10 +7,10 @@ use kafka::time::Micros;
 
 const PAGE: &str = include_str!("../../page/sweep.html");
 
-/// The first line of every sweep page. It marks the file as written by Trial.
+/// The first line of every HTML page that `trial sweep` writes. It marks the file as written by Trial.
 pub const MARK: &str = "<!doctype html><!-- written by trial sweep -->";
 
-/// Extracts one duration from the figures of a run.
+/// Extracts one duration from the statistics of a run.
 type Span = fn(&Bars) -> Micros;
 
 /// The durations that are drawn as bars, with their labels.
@@ -19,7 +19,7 @@ const TIMES: [(&str, Span); 2] = [
     ("longest wait for a response", |bars| bars.waited),
 ];
 
-/// Renders the page of a sweep. `about` names the file, release and seed.
+/// Renders the results of `trial sweep` as an HTML page. `about` names the file, release and seed.
 pub fn page(title: &str, about: &str, rows: &[Row]) -> String {
     let all: Vec<(&Row, Option<Bars>)> = rows.iter().map(|row| (row, row.bars())).collect();
     let longest = |of: Span| all.iter().flat_map(|(_, bars)| bars).map(of).max();

@@ -1,4 +1,4 @@
-//! Renders a run as a Mermaid sequence diagram: the story, and the messages that caused its events.
+//! Renders a run as a Mermaid sequence diagram: its main events, and the messages that caused them.
 
 use super::{Kind, ViewModel};
 use crate::moments::{Fate, Message};
@@ -55,7 +55,7 @@ pub fn mermaid(picture: &ViewModel<'_>) -> String {
     };
     line(format!("Note over {all}: {} ({})", plain(&head.title), head.era));
     for told in story {
-        // First draw the messages that arrived up to this story line.
+        // Before drawing this event, draw the messages that arrived up to it.
         let later = arrows.split_off(&EventId(told.event.0 + 1));
         for (event, messages) in std::mem::replace(&mut arrows, later) {
             for message in messages {

@@ -1,6 +1,6 @@
 //! Renders a finished run as a self-contained HTML page, or as data for other programs.
 //!
-//! 1. A [`ViewModel`] is the view model: the timeline that the world recorded, the story, and the result.
+//! 1. A [`ViewModel`] has the data to show: the history of the cluster's state, the story of the run, and the result.
 //! 2. [`trace`] writes the view model as JSON, in the format of `docs/trace.md`. [`page`] combines that JSON with the
 //!    files of `sim/page/` into one page.
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
@@ -41,7 +41,7 @@ pub struct Head {
     pub title: String,
     /// The lines of the scenario's description.
     pub about: Vec<String>,
-    /// The lesson of the scenario, if it applies to this run.
+    /// The sentence that says what the scenario teaches (`lesson`), if it applies to this run.
     pub lesson: Option<String>,
     /// The Kafka release of the run.
     pub era: String,
@@ -49,31 +49,32 @@ pub struct Head {
     pub seed: u64,
     /// The settings that override those of the file.
     pub set: Vec<String>,
-    /// The name and value of each rule that decided something in the run or was overridden.
+    /// The name and value of each release-dependent rule that decided some behaviour in the run, or was overridden.
     pub rules: Vec<(String, String)>,
 }
 
 /// The result of a run.
 #[derive(Clone, Default, Debug)]
 pub struct End {
-    /// The verdict, as text.
+    /// The violations and losses of the run, as text.
     pub verdict: String,
-    /// The verdict as text, preceded by the damage to clients.
+    /// A summary of the run as text: its losses, the effects on clients, and its violations.
     pub in_full: String,
     /// Whether a property was violated.
     pub is_broken: bool,
-    /// The client figures, as text.
+    /// The client statistics of the run, as text.
     pub clients: String,
-    /// The audit rows of records: the record's name, the response to its application, where it is stored, and its fate.
+    /// The final state of the records, one row each: the record's name, the result that its application received, the
+    /// brokers that have a copy, and whether it was kept or lost.
     pub audit: Vec<[String; 4]>,
 }
 
-/// The story lines that led to a failure.
+/// The lines in the story of a run that describe the events which led to a failure.
 #[derive(Clone, Debug)]
 pub struct Causes {
     /// The failure's name.
     pub of: String,
-    /// The indexes of those lines in the story that led to the failure.
+    /// The indexes, in the story of the run, of the lines that led to the failure.
     pub places: Vec<usize>,
 }
 
@@ -81,13 +82,13 @@ pub struct Causes {
 pub struct ViewModel<'a> {
     /// The page header.
     pub head: Head,
-    /// The world at the end of the run.
+    /// The simulated cluster at the end of the run.
     pub world: &'a World,
     /// The timeline of the cluster's state during the run.
     pub moments: &'a Moments,
-    /// The lines of the story.
+    /// The lines that tell the story of the run.
     pub story: Vec<Told>,
-    /// The result of the run; `None` for a recording, which has no verdict.
+    /// The result of the run; `None` for a replayed recording of a real cluster, which has no such result.
     pub end: Option<End>,
     /// The causes of each failure, the most severe failure first.
     pub causes: Vec<Causes>,
@@ -163,7 +164,7 @@ fn kept(world: &World) -> &Moments {
     world.moments.as_deref().expect("the run recorded its timeline")
 }
 
-/// Returns the rules that decided something in the run, except those already in `named`.
+/// Returns the release-dependent rules that decided some behaviour in the run, except those already in `named`.
 fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()

@@ -1,6 +1,6 @@
 //! Renders a run for <https://ui.perfetto.dev>, in Chrome's JSON trace format.
 //!
-//! Each node is a process with a track for its status and story lines, a track for each replica, and a track for its
+//! Each node is a process with a track for its status and main events, a track for each replica, and a track for its
 //! messages. Flow arrows connect each message to its arrival. Metrics are counters. Idle messages, such as empty
 //! fetches, are left out.
 
@@ -12,12 +12,12 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Value, json};
 
-/// The track of a node's status and story lines. Tracks start at 1, because older versions of Perfetto merge track 0
-/// with another track.
+/// The Perfetto track for a node's status and main events. Tracks start at 1, because older versions of Perfetto merge
+/// track 0 with another track.
 const LIFE: usize = 1;
-/// The track of a node's messages.
+/// The Perfetto track for a node's messages.
 const MESSAGES: usize = 2;
-/// The track of a node's first replica.
+/// The Perfetto track for a node's first replica.
 const REPLICAS: usize = 3;
 
 /// Converts a run to a Perfetto trace.

@@ -1,4 +1,5 @@
-//! The story lines of the page. Each line has the event after which the page shows the cluster's state.
+//! The lines that tell the story of a run on the HTML page. Each line names a simulator event; when the line is
+//! selected, the page shows the cluster's state after that event.
 
 use crate::checkers::Violation;
 use crate::moments::Moments;
@@ -10,7 +11,7 @@ use crate::world::nodes::Nodes;
 use kafka::time::Time;
 use serde_json::Value;
 
-/// The kind of a story line.
+/// The kind of a line in the story of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The start of a scenario step.
@@ -30,7 +31,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns the name of this kind in the trace format.
+    /// Returns the name of this kind of line in the JSON trace format.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Step => "step",
@@ -44,28 +45,29 @@ impl Kind {
     }
 }
 
-/// A line of the story.
+/// A line in the story of a run, as the HTML page shows it.
 #[derive(Clone, Debug)]
 pub struct Told {
-    /// The page shows the cluster as it was after this event.
+    /// The simulator event that belongs to this line: the HTML page shows the cluster as it was after this event.
     pub event: EventId,
     /// The virtual time of the line.
     pub at: Time,
     /// The kind of the line.
     pub kind: Kind,
-    /// The name of the source: a node, or the controller on that node.
+    /// The name of the node that the line is about, or of the controller on that node.
     pub who: String,
     /// The index of the node that reported the line.
     pub node: Option<usize>,
     /// The text of the line.
     pub text: String,
-    /// The name and value of the rule that decided this event.
+    /// The name and value of the release-dependent rule that decided the behaviour which the line describes.
     pub rule: Option<(&'static str, &'static str)>,
     /// The structured data from which the text was made.
     pub facts: Value,
 }
 
-/// Builds the story lines. Also returns, for each entry of the recorder, the index of its line.
+/// Builds the lines of the run's story for the HTML page. Also returns, for each entry of the trace recorder, the index
+/// of its line.
 pub(super) fn told(
     recorder: &Recorder,
     nodes: &Nodes,
@@ -75,7 +77,7 @@ pub(super) fn told(
     let entries = recorder.entries();
     let mut story: Vec<Told> = Vec::new();
     let mut places = Vec::new();
-    // An entry without an event of its own gets the event of the preceding line.
+    // An entry that no simulator event produced, such as the author's remark, gets the event of the preceding line.
     let mut now = moments.first;
     for (index, entry) in entries.iter().enumerate() {
         let plain = |event: EventId, kind: Kind, text: String| Told {
@@ -133,8 +135,9 @@ pub(super) fn told(
     (story, places)
 }
 
-/// Returns the last event before the next step or fact. At a step's heading the page must not show the step's effects
-/// yet, but at a narration line it must show all unreported events before that line.
+/// Returns the last simulator event before the next scenario step or reported event in `entries`. At a step's heading
+/// the HTML page must not show the step's effects yet, but at the author's remark it must show all unreported events
+/// before that remark.
 fn before(entries: &[Entry], moments: &Moments) -> EventId {
     let last = moments.last_until(Time::NEVER);
     let mut until = last;

@@ -1,6 +1,6 @@
 //! Converts a run to JSON, in the format of `docs/trace.md`.
 //!
-//! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the start of the story.
+//! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the end of cluster startup.
 
 use super::{Causes, Head, Told, ViewModel};
 use crate::metrics::Value as Metric;
@@ -11,10 +11,10 @@ use crate::world::{EventId, World};
 use kafka::ids::NodeId;
 use serde_json::{Map, Value, json};
 
-/// The version of the trace format. A page reports an error for a newer version.
+/// The version of the JSON trace format. The HTML page reports an error for a trace with a newer version.
 pub const VERSION: u32 = 1;
 
-/// Bit flags of a message.
+/// The bit flags of a message in the JSON trace: idle, held and lost.
 const IDLE: u8 = 1;
 const HELD: u8 = 2;
 const LOST: u8 = 4;
@@ -30,7 +30,7 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
     for (index, (at, cause)) in (0..).zip(&moments.events) {
         times.push(at.since(before).0);
         before = *at;
-        // A cause before the start of the story is stored as 0.
+        // If an event was caused by an event during cluster startup, its cause is stored as 0.
         back.push(cause.0.checked_sub(first).map_or(0, |cause| index - cause.min(index)));
     }
     let mut sent = first;
@@ -112,7 +112,8 @@ fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
     })
 }
 
-/// Lists the injected faults. In a recording every operation uses a new client, so a client's exit is not a fault.
+/// Lists the injected faults. In a replayed recording of a real cluster every operation uses a new client, so a
+/// client's exit is not a fault.
 fn faults(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
     let own = picture.moments.done.iter().filter(|done| done.event > picture.moments.first);
     let own = own.filter(|done| picture.end.is_some() || !is_client(picture.world, done.node));
@@ -226,7 +227,7 @@ fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
     if let Some((name, value)) = told.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
-    // Leave out the keys that the line already has.
+    // Leave out the JSON keys that the line's object already has.
     if let Value::Object(facts) = &told.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts
