@@ -32,7 +32,7 @@ use std::sync::Arc;
 /// From 1.0 on, the errors of adding partitions have specific error codes (KIP-195).
 const OWN_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
 
-/// From 3.0 on the tool has no `--zookeeper` option (KIP-604).
+/// From 3.0 on `kafka-topics.sh` has no `--zookeeper` option, and sends its request to a broker (KIP-604).
 const ASKS_A_BROKER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
 /// The state of a running command that adds partitions to a topic.
@@ -55,7 +55,8 @@ enum Stage {
 }
 
 impl AddPartitions {
-    /// Creates the command. `count` is the new total, and `given` optionally lists the new partitions' replicas.
+    /// Creates a command that adds partitions to a topic. `count` is the new total, and `given` optionally lists the
+    /// new partitions' replicas.
     pub fn new(topic: Topic, count: i32, given: Option<Vec<Vec<BrokerId>>>) -> AddPartitions {
         AddPartitions { topic, count, given, existing: Arc::default(), stage: Stage::Begin }
     }

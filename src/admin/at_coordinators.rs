@@ -19,10 +19,10 @@ use crate::node::Env;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
-/// `retry.backoff.ms` of the tool.
+/// The `retry.backoff.ms` of `kafka-transactions.sh`.
 const BACKOFF: Micros = Micros::from_millis(100);
 
-/// The state of a running tool that queries transaction coordinators.
+/// The state of a running `kafka-transactions.sh` command that queries transaction coordinators.
 #[derive(Clone, Default, Debug)]
 pub(super) struct AtCoordinators {
     /// The transactional id to describe, or `None` to list all transactions.
@@ -34,7 +34,7 @@ pub(super) struct AtCoordinators {
     has_failed: bool,
     not_before: Time,
     listed: Vec<TransactionListing>,
-    /// The output of the tool, once it has finished.
+    /// The output of the admin tool, once it has finished.
     pub printed: Option<Delivery>,
 }
 
@@ -44,7 +44,7 @@ impl AtCoordinators {
         AtCoordinators { id, ..AtCoordinators::default() }
     }
 
-    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
+    /// Sends the admin tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -101,7 +101,7 @@ impl AtCoordinators {
         }
     }
 
-    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
+    /// Handles a response, and ignores a stale one. Returns the admin tool's result if the tool has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         self.call.take_if(|asked| *asked == call)?;
         match self.apply_response(response) {

@@ -29,8 +29,8 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::node::Env;
 use crate::time::{Micros, Time};
 
-/// The total timeout of a tool and its request timeout, by release: `request.timeout.ms` of the Scala client, then of
-/// the Java client (2.0), then `default.api.timeout.ms` together with `request.timeout.ms` (2.5, KIP-533).
+/// The total timeout of an admin tool and its request timeout, by release: `request.timeout.ms` of the Scala client,
+/// then of the Java client (2.0), then `default.api.timeout.ms` together with `request.timeout.ms` (2.5, KIP-533).
 const TIMEOUTS: &[(Release, (Micros, Micros))] = &[
     (Release::FIRST, (Micros::from_millis(5_000), Micros::from_millis(5_000))),
     (Release::new(2, 0, 0), (Micros::from_millis(120_000), Micros::from_millis(120_000))),
@@ -42,7 +42,7 @@ pub(super) fn timeouts(era: &Era) -> (Micros, Micros) {
     *era.release.look_up(TIMEOUTS).expect("the table has an entry for the first release")
 }
 
-/// The operation that a tool requests from the partition leader.
+/// The operation that an admin tool requests from the partition leader.
 #[derive(Clone, Debug)]
 enum Work {
     /// Delete the records below this offset.
@@ -55,15 +55,15 @@ enum Work {
     Abort(TxnMarker),
 }
 
-/// The state of a running tool that sends requests to a partition leader.
+/// The state of a running admin tool that sends requests to a partition leader.
 #[derive(Clone, Debug)]
 pub(super) struct AtLeader {
     partition: TopicPartition,
     work: Work,
-    /// The time at which the tool times out. Set when the tool starts.
+    /// The time at which the admin tool times out. Set when the tool starts.
     gives_up_at: Option<Time>,
     stage: Stage,
-    /// The output of the tool, once it has finished.
+    /// The output of the admin tool, once it has finished.
     pub printed: Option<Delivery>,
 }
 
@@ -75,11 +75,11 @@ enum Stage {
     Asked(CallId, NodeId),
 }
 
-/// Whether a tool is still running or has finished.
+/// Whether an admin tool is still running or has finished.
 pub(super) enum Progress {
-    /// The tool is waiting for a network event, or until this time.
+    /// The admin tool is waiting for a network event, or until this time.
     Waits(Time),
-    /// The tool has finished with this result.
+    /// The admin tool has finished with this result.
     Done(Result<(), OperatorError>),
 }
 
@@ -96,7 +96,7 @@ impl Work {
         }
     }
 
-    /// Returns the first release that has this tool, and the error message for older releases.
+    /// Returns the first Kafka release that has this admin tool, and the error message for older releases.
     fn since(&self) -> (Release, &'static str) {
         match self {
             Work::DeleteRecords(_) => {
@@ -110,12 +110,12 @@ impl Work {
 }
 
 impl AtLeader {
-    /// Deletes the records below an offset.
+    /// Creates an admin tool that deletes a partition's records below an offset (`kafka-delete-records.sh`).
     pub fn delete_records(partition: TopicPartition, before: Offset) -> AtLeader {
         AtLeader::new(partition, Work::DeleteRecords(before))
     }
 
-    /// Prints the producers that the leader knows.
+    /// Creates an admin tool that prints the producers that a partition's leader knows.
     pub fn describe_producers(partition: TopicPartition) -> AtLeader {
         AtLeader::new(partition, Work::Describe)
     }
@@ -129,7 +129,7 @@ impl AtLeader {
         AtLeader { partition, work, gives_up_at: None, stage: Stage::FindBroker, printed: None }
     }
 
-    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
+    /// Sends the admin tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -177,7 +177,7 @@ impl AtLeader {
         Progress::Waits(retry_at.min(gives_up_at))
     }
 
-    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
+    /// Handles a response, and ignores a stale one. Returns the admin tool's result if the tool has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         match (self.stage, response) {
             (Stage::Metadata(asked), Response::Metadata(answer)) if asked == call => {
@@ -286,7 +286,7 @@ pub(super) fn least_loaded(
     Err(retry_at)
 }
 
-/// Returns the default message of an error's exception (`Errors`). These responses carry no message from the broker.
+/// Returns Kafka's default message for an error code (`Errors`), for responses that carry no message from the broker.
 fn default_message(error: KafkaError) -> &'static str {
     match error {
         KafkaError::OffsetOutOfRange => {

@@ -38,7 +38,7 @@ enum Destination {
     Any,
     /// The request must go to this broker.
     Node(NodeId),
-    /// The current controller, which the tool must look up first.
+    /// The request must go to the current controller, which the admin tool must look up first.
     Controller,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct ControllerRequest {
     /// Whether the tool must back off before it looks up the controller again.
     waits: bool,
     not_before: Time,
-    /// The time at which the tool times out. Set when the tool starts.
+    /// The time at which the admin tool times out. Set when the tool starts.
     gives_up_at: Option<Time>,
     /// The ongoing reassignments, if the request was ListPartitionReassignments.
     pub moving: Option<Vec<OngoingReassignment>>,
@@ -127,7 +127,7 @@ impl ControllerRequest {
         })
     }
 
-    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
+    /// Sends the admin tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -183,7 +183,7 @@ impl ControllerRequest {
         }
     }
 
-    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
+    /// Handles a response, and ignores a stale one. Returns the admin tool's result if the tool has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         self.call.take_if(|asked| *asked == call)?;
         let outcome = response.refusal().cloned().map_or(Ok(()), Err);
@@ -218,7 +218,7 @@ fn can_carry(version: i16, request: &Request) -> bool {
     version > 0 || !matches!(request, Request::ElectLeaders(elect) if elect.unclean)
 }
 
-/// Whether a command is sent to brokers even in a cluster with ZooKeeper.
+/// Whether an admin command is sent to brokers even in a cluster with ZooKeeper.
 pub(super) fn is_for_brokers(command: &Command) -> bool {
     matches!(
         command,

@@ -68,7 +68,7 @@ impl CreateTopic {
                     }
                     Placement::Assigned(given) => {
                         if given.values().any(|held| held.replicas.is_empty()) {
-                            // Kafka's tool fails when it parses the empty list as a number.
+                            // `kafka-topics.sh` fails when it parses an empty replica list as a number.
                             let message = "For input string: \"\"";
                             return refuse(KafkaError::InvalidReplicaAssignment, message);
                         }
@@ -200,7 +200,7 @@ fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> 
         return refused(&format!("Duplicate replica assignment found: Map({})", listed(lists, ", ")));
     }
     if era.release.look_up(CONSECUTIVE) == Some(&true) {
-        // Like Kafka, check only the sum of the partition numbers.
+        // Like Kafka, check that the partition numbers are consecutive only by comparing their sum.
         let count = assignment.len() as i64;
         let sum: i64 =
             assignment.keys().filter(|number| **number >= 0).map(|number| i64::from(*number)).sum();

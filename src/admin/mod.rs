@@ -50,7 +50,7 @@ use topic_config::AlterTopicConfig;
 
 /// The ZooKeeper session timeout of the admin tools.
 const SESSION_TIMEOUT: Micros = Micros::from_millis(30_000);
-/// The `CallId` part of the ZooKeeper session's requests. The network client uses part 0.
+/// The component number in the request ids (`CallId`) of the operator's ZooKeeper session. The network client uses 0.
 const SESSION: u8 = 1;
 
 /// The node that runs an operator's admin commands, one at a time.
@@ -71,17 +71,17 @@ pub struct Operator {
     wake_at: Time,
 }
 
-/// The tool that the operator is currently running.
+/// The admin tool that the operator is currently running.
 #[derive(Clone, Debug)]
 enum Running {
     Nothing,
-    /// A tool that waits for ZooKeeper.
+    /// An admin tool that is waiting for a response from ZooKeeper.
     OfZooKeeper(Ticket, Tool),
-    /// A tool that waits for brokers.
+    /// An admin tool that is waiting for a response from a broker.
     OfBrokers(BrokerTool),
 }
 
-/// A tool that sends requests to brokers.
+/// An admin tool that sends requests to brokers.
 #[derive(Clone, Debug)]
 enum BrokerTool {
     AtLeader(AtLeader),
@@ -120,7 +120,7 @@ impl BrokerTool {
         }
     }
 
-    /// Takes the output of the finished tool, if it has any.
+    /// Takes the output of the finished admin tool, if it has any.
     fn printed(&mut self) -> Option<Delivery> {
         match self {
             BrokerTool::AtLeader(tool) => tool.printed.take(),
@@ -130,7 +130,7 @@ impl BrokerTool {
     }
 }
 
-/// A running tool that works directly on ZooKeeper.
+/// A running admin tool that works directly on ZooKeeper.
 #[derive(Clone, Debug)]
 enum Tool {
     CreateTopic(CreateTopic),
@@ -179,7 +179,8 @@ impl Tool {
             Tool::ElectPreferredLeaders(tool) => tool.proceed(outcome, era),
             Tool::ReassignPartitions(tool) => tool.proceed(outcome, era),
             Tool::DeleteZnode { path, asked: false } => {
-                // ZooKeeper's client rejects such a path without sending a request (`PathUtils`, `DeleteCommand`).
+                // ZooKeeper's client rejects a path without a leading slash before it sends a request (`PathUtils`,
+                // `DeleteCommand`).
                 if !path.starts_with('/') {
                     return Err(failed("Path must start with / character"));
                 }
@@ -198,7 +199,8 @@ impl Tool {
 }
 
 impl Operator {
-    /// Shifts the periodic ping of the operator's ZooKeeper session by `phase`.
+    /// Offsets the periodic ping of the operator's ZooKeeper session by `phase`, so that sessions do not all ping at
+    /// the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
     }
@@ -230,7 +232,7 @@ impl Operator {
         }
     }
 
-    /// An operator of a cluster without ZooKeeper.
+    /// Creates the operator of a KRaft cluster, whose admin tools send all their requests to brokers.
     pub fn in_quorum(era: Era, brokers: Vec<NodeId>) -> Operator {
         Operator { has_zookeeper: false, ..Operator::new(era, brokers) }
     }

@@ -24,9 +24,9 @@ pub struct BrokerMetadata {
 
 /// The start index and the initial replica shift for replica placement.
 pub enum Start<'a> {
-    /// Use this value as both the start index and the shift.
+    /// Use this value as both the start index and the replica shift of the placement.
     Fixed(usize),
-    /// Choose both at random: first the start index, then the shift.
+    /// Choose the start index and then the replica shift of the placement at random.
     Drawn(&'a mut dyn Entropy),
 }
 
@@ -85,7 +85,7 @@ pub fn assign_replicas(
 
     let ring = if with_rack == 0 { brokers.to_vec() } else { alternating_racks(brokers) };
     let racks: BTreeSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect();
-    // Without racks, all brokers count as one rack, so only the shift decides.
+    // Without racks, all brokers count as one rack, so only the replica shift decides where the followers are placed.
     let rack_count = racks.len().max(1);
     let entered = start.next(ring.len());
     let mut distance = start.next(ring.len());
@@ -102,7 +102,7 @@ pub fn assign_replicas(
     Ok(placed)
 }
 
-/// Returns the replicas of one partition, starting with the broker at index `first` of the ring.
+/// Returns the replicas of one partition, starting with the broker at index `first` of the circular broker list `ring`.
 fn chain(
     ring: &[BrokerMetadata],
     first: usize,
@@ -114,7 +114,8 @@ fn chain(
     let mut racks = BTreeSet::from([&ring[first].rack]);
     let mut step = 0;
     while chosen.len() < replicas {
-        // The offset from the first replica is between 1 and `ring.len() - 1`, so that broker is never chosen again.
+        // A follower's distance from the first replica is between 1 and `ring.len() - 1`, so the first broker is never
+        // chosen again.
         let broker = &ring[(first + 1 + (distance + step) % (ring.len() - 1)) % ring.len()];
         step += 1;
         let rack_is_due = !racks.contains(&broker.rack) || racks.len() == rack_count;
@@ -158,7 +159,7 @@ mod tests {
     #[test]
     fn start_and_distance_are_drawn_in_this_order() {
         let four = brokers(&[(0, None), (1, None), (2, None), (3, None)]);
-        // The counting random source gives start index 2 and shift 3.
+        // The test's random source returns consecutive numbers, which gives start index 2 and replica shift 3.
         let placed = assign_replicas(&four, 5, 2, -1, Start::Drawn(&mut Counting(2)), &era("2.8"))
             .expect("enough brokers");
         let lists: Vec<Vec<i32>> = placed.values().map(|list| list.iter().map(|id| id.0).collect()).collect();

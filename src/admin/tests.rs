@@ -87,7 +87,7 @@ const THREE: &[(i32, Option<&str>)] = &[(0, None), (1, None), (10, None)];
 #[test]
 fn a_topic_is_created_after_its_settings_were_written() {
     let mut tools = Tools::new("2.8", THREE);
-    // The counting random source gives start index 0 and shift 1.
+    // The test's random source returns consecutive numbers, which gives start index 0 and replica shift 1.
     assert_eq!(tools.run(counted("orders", 2, 2)), Ok(()));
     assert_eq!(
         tools.show("/brokers/topics/orders").as_deref(),
@@ -98,7 +98,7 @@ fn a_topic_is_created_after_its_settings_were_written() {
     assert!(zxid("/config/topics/orders") < zxid("/brokers/topics/orders"));
     assert!(tools.0.zookeeper.children("/config/changes").is_empty(), "a new topic is no change of settings");
 
-    // Settings that were left behind by a topic of that name are overwritten.
+    // Creating a topic overwrites the settings that an earlier topic of that name left behind.
     tools.write("/config/topics/old", ZnodeData::Empty);
     assert_eq!(tools.run(assigned("old", &[(0, &[7, 8])])), Ok(()), "brokers may be unknown");
     assert_eq!(tools.show("/config/topics/old").as_deref(), Some(r#"{"version":1,"config":{}}"#));

@@ -11,15 +11,15 @@ use crate::zookeeper::znode::{ReplicaAssignment, ZnodeData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What a tool does next.
+/// What an admin tool that works on ZooKeeper does next.
 pub(crate) enum Next {
     /// Send these operations to ZooKeeper. Their results are the input of the tool's next step.
     Ask(Vec<Op>),
-    /// The tool has finished successfully.
+    /// The admin tool has finished successfully.
     Done,
 }
 
-/// The result of one step of a tool: what it does next, or its error.
+/// The result of one step of an admin tool: what the tool does next, or its error.
 pub(crate) type Step = Result<Next, OperatorError>;
 
 /// Returns an operation that reads a znode's data without setting a watch.
@@ -98,7 +98,7 @@ pub(super) fn assignment(result: Result<OpResult, ZkError>) -> Arc<BTreeMap<i32,
     }
 }
 
-/// Formats a partition as the tools do: `[topic,0]` before 1.0, and `topic-0` from 1.0 on.
+/// Formats a partition as Kafka's admin tools do: `[topic,0]` before 1.0, and `topic-0` from 1.0 on.
 pub(super) fn shown(partition: TopicPartition, era: &Era) -> String {
     const WITH_DASH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
     if era.release.look_up(WITH_DASH) == Some(&true) {
@@ -162,7 +162,7 @@ impl WriteConfig {
         Next::Ask(vec![op])
     }
 
-    /// Handles the result of the write. Returns false if the caller must try the next write.
+    /// Handles the result of writing a topic's config znode. Returns false if the caller must try the next write.
     pub fn is_written(&mut self, outcome: Outcome) -> Result<bool, OperatorError> {
         match only(outcome) {
             Ok(_) => Ok(true),

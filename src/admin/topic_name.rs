@@ -18,7 +18,7 @@ fn is_legal(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
 }
 
-/// Refuses a name with which no topic may be created.
+/// Rejects a name that is invalid or reserved for a new topic.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
     if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
         // Up to 3.8.0 Kafka returns TOPIC_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
@@ -65,12 +65,12 @@ pub(crate) fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     refuse(KafkaError::InvalidTopic, message)
 }
 
-/// Whether the name has a character that could make it collide with another one in the names of metrics.
+/// Whether a topic name contains `.` or `_`, which could make it collide with another topic in metric names.
 pub(crate) fn has_collision_characters(name: &str) -> bool {
     name.contains(['.', '_'])
 }
 
-/// Whether two names differ in nothing but `.` and `_`.
+/// Whether two topic names differ only in `.` and `_`, and therefore collide in metric names.
 pub(crate) fn collide(one: &str, other: &str) -> bool {
     one.replace('.', "_") == other.replace('.', "_")
 }

@@ -1,11 +1,12 @@
-//! What a client is waiting for. Only stories use this; it has no effect on the client's behaviour.
+//! What a client is waiting for. This only explains stalls in the printed story of a run, and has no effect on the
+//! client's behaviour.
 
 use crate::ids::{CallId, NodeId, Topic, TopicPartition};
 
 /// Something that a client needs before it can make progress.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Awaited {
-    /// The response to a request.
+    /// The client is waiting for the response to a request.
     Answer {
         /// The node that the request was sent to.
         from: NodeId,
@@ -14,16 +15,16 @@ pub enum Awaited {
         /// The partition that the request writes to, if any.
         written: Option<TopicPartition>,
     },
-    /// A reachable leader for a partition that the client writes to or reads from.
+    /// The client is waiting for a reachable leader of a partition that it writes to or reads from.
     Leader(TopicPartition),
-    /// The partition count of a topic.
+    /// The client is waiting for the metadata of a topic, to learn its partition count.
     Metadata(Topic),
-    /// The coordinator of the client's group.
+    /// The client is waiting to find the coordinator of its group.
     Coordinator,
-    /// The ApiVersions response of a broker that has accepted the client's connection.
+    /// The client is waiting for the ApiVersions response of a broker that has accepted its connection.
     Versions(NodeId),
-    /// Partition metadata whose leader epoch is at least the last epoch that the client has seen.
+    /// The client is waiting for partition metadata whose leader epoch is at least the last epoch that it has seen.
     Epoch(TopicPartition),
-    /// An offset commit that must complete before the consumer rejoins its group.
+    /// The consumer is waiting for an offset commit that must complete before it rejoins its group.
     Commit,
 }

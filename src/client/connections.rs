@@ -26,7 +26,7 @@ use std::collections::VecDeque;
 pub struct Route {
     /// The node that the connection leads to.
     pub node: NodeId,
-    /// Which of the connections to the peer is meant.
+    /// Which of the client's connections to the node this is, such as the one for data or the one for the coordinator.
     pub channel: Channel,
 }
 
@@ -40,7 +40,7 @@ impl From<NodeId> for Route {
 #[derive(Clone, PartialEq, Debug)]
 #[allow(clippy::large_enum_variant, reason = "nearly every connection is ready")]
 pub enum ConnectionState {
-    /// Not connected.
+    /// The client is not connected to the node.
     Disconnected {
         /// The time at which the reconnect back-off ends.
         retry_at: Time,
@@ -55,9 +55,9 @@ pub enum ConnectionState {
         /// The time at which the ApiVersions request times out.
         give_up_at: Time,
     },
-    /// Connected, and ready for requests.
+    /// The connection is established and ready for requests.
     Ready {
-        /// The peer's release and rules.
+        /// The Kafka release that the peer runs, with its release-dependent behaviour.
         peer: Era,
         /// The cluster's `transaction.version` feature level at the time when the connection was established.
         transaction_version: i16,
@@ -136,7 +136,7 @@ impl Connection {
         self.state = target;
     }
 
-    /// Returns the peer's release and rules, if the connection is ready.
+    /// Returns the Kafka release that the peer runs, if the connection is ready.
     pub fn peer(&self) -> Option<&Era> {
         match &self.state {
             ConnectionState::Ready { peer, .. } => Some(peer),

@@ -63,7 +63,8 @@ impl FetchSessionHandler {
         if self.partitions == wanted {
             return;
         }
-        // Both lists nearly always have the same order, so each search starts just after the previous match.
+        // The wanted partitions are nearly always in the session's order, so each search starts just after the previous
+        // match.
         let mut place = 0;
         let mut changed = Vec::new();
         self.partitions.retain_mut(|known| match find(wanted, known.partition, &mut place) {

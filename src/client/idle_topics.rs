@@ -9,10 +9,11 @@ use crate::rules::idle_topic::IdleTopic;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// The idle time of releases without `metadata.max.idle.ms` (`TOPIC_EXPIRY_MS`).
+/// How long a producer keeps the metadata of an unused topic, in releases without `metadata.max.idle.ms`
+/// (`TOPIC_EXPIRY_MS`).
 const TOPIC_EXPIRY: Micros = Micros::from_millis(300_000);
 
-/// When the topics of a producer expire.
+/// Tracks when a producer forgets the metadata of each topic that it has stopped sending to.
 #[derive(Clone, Debug)]
 pub(super) struct IdleTopics {
     rule: IdleTopic,
@@ -20,21 +21,22 @@ pub(super) struct IdleTopics {
     topics: BTreeMap<Topic, Expiry>,
 }
 
-/// When one topic expires.
+/// When a producer forgets the metadata of one unused topic.
 #[derive(Copy, Clone, Debug)]
 enum Expiry {
-    /// The idle time starts with the next Metadata response.
+    /// The topic's idle time has not started yet. It starts with the next Metadata response.
     NotStarted,
-    /// The topic expires at this time, but not with the first Metadata response after it was added.
+    /// The topic's metadata expires at this time, but not with the first Metadata response after the topic was added.
     NewUntil(Time),
-    /// The topic expires with the first Metadata response at or after this time.
+    /// The topic's metadata expires with the first Metadata response at or after this time.
     At(Time),
     /// The topic has expired. Its cached metadata is used until the next Metadata response.
     Expired,
 }
 
 impl IdleTopics {
-    /// `max_idle` is `metadata.max.idle.ms`, in releases that have the setting.
+    /// Creates the tracker of a producer's idle topics. `max_idle` is `metadata.max.idle.ms`, in releases that have the
+    /// setting.
     pub(super) fn new(rule: IdleTopic, max_idle: Option<Micros>) -> IdleTopics {
         IdleTopics { rule, max_idle: max_idle.unwrap_or(TOPIC_EXPIRY), topics: BTreeMap::new() }
     }
@@ -51,7 +53,7 @@ impl IdleTopics {
         is_new
     }
 
-    /// A Metadata response has arrived. Returns the topics that the producer forgets now.
+    /// Handles the arrival of a Metadata response. Returns the idle topics that the producer forgets now.
     pub(super) fn on_response(&mut self, env: &mut Env<'_>) -> Vec<Topic> {
         let (rule, max_idle) = (self.rule, self.max_idle);
         let mut forgotten = Vec::new();

@@ -73,17 +73,17 @@ pub struct Metadata {
     bootstrap: Option<Vec<NodeId>>,
     /// The known brokers and their nodes, sorted by broker id.
     brokers: Vec<(BrokerId, NodeId)>,
-    /// The wanted topics, each with its partition count if that is known.
+    /// The topics whose metadata the client requests, each with its partition count if that is known.
     topics: BTreeMap<Topic, Option<i32>>,
     /// The topic ids from the last Metadata response.
     topic_ids: BTreeMap<Topic, TopicId>,
     /// Whether the client keeps requesting metadata for missing topics.
     awaits_topics: bool,
-    /// The number of consecutive Metadata responses in which a wanted topic was missing.
+    /// The number of consecutive Metadata responses in which a requested topic was missing.
     missing_topic_responses: u32,
-    /// When the topics of a producer expire. Other clients keep their topics.
+    /// When a producer forgets the metadata of its unused topics. `None` for other clients, which keep their topics.
     idle_topics: Option<IdleTopics>,
-    /// The subscription pattern. All topics that match it are wanted too.
+    /// The consumer's subscription pattern. The client also tracks the metadata of all topics that match it.
     pattern: Option<TopicPattern>,
     partitions: PartitionMap<KnownPartition>,
     /// The racks of the replicas of each partition, if any broker has a rack.
@@ -100,7 +100,7 @@ pub struct Metadata {
     failures: u32,
     /// A counter that increases whenever the metadata is replaced.
     version: u64,
-    /// How much earlier than usual the next response expires. Set by `shift_phases`.
+    /// How much earlier than `metadata.max.age.ms` the next Metadata response expires. Set by `shift_phases`.
     ahead: Micros,
 }
 
@@ -138,7 +138,8 @@ impl Metadata {
         self.awaits_topics = awaits;
     }
 
-    /// Shifts the periodic refresh: the current metadata, or else the first response, expires earlier by `phase`.
+    /// Offsets the periodic metadata refresh, so that clients do not all refresh at the same time. The current
+    /// metadata, or else the first response, expires earlier by `phase`.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let age = phase(Periodic::Metadata, self.max_age);
         match self.expires_at {
@@ -174,12 +175,13 @@ impl Metadata {
         !self.brokers.is_empty()
     }
 
-    /// Makes topics expire as a producer's do. `max_idle` is `metadata.max.idle.ms`, in releases that have the setting.
+    /// Makes the client forget the metadata of unused topics, as a producer does. `max_idle` is `metadata.max.idle.ms`,
+    /// in releases that have the setting.
     pub(crate) fn expire_idle_topics(&mut self, rule: IdleTopic, max_idle: Option<Micros>) {
         self.idle_topics = Some(IdleTopics::new(rule, max_idle));
     }
 
-    /// A producer has a record for this topic: it wants the topic's metadata, and restarts its idle time.
+    /// Records that a producer sends to this topic: tracks the topic's metadata, and restarts its idle time.
     pub(crate) fn use_topic(&mut self, topic: Topic, now: Time) {
         if self.idle_topics.as_mut().is_none_or(|idle| idle.on_send(topic, now)) {
             self.want(topic);
@@ -312,7 +314,8 @@ impl Metadata {
         doubts
     }
 
-    /// Applies the leader named in an error response (`updatePartitionLeadership`). Returns it if its epoch is newer.
+    /// Applies the new leader that an error response names (`updatePartitionLeadership`). Returns that leader if its
+    /// epoch is newer than the cached one.
     pub fn hear_of_leader(&mut self, partition: TopicPartition, named: CurrentLeader) -> Option<Leader> {
         self.node_of(named.leader?)?;
         let epoch = Some(named.epoch);
@@ -397,7 +400,8 @@ impl Metadata {
         self.requested = true;
     }
 
-    /// Applies a Metadata response of API version `version`. Returns the leader changes, if notes are being recorded.
+    /// Applies a Metadata response of API version `version`. Returns the leader changes, if diagnostic events (`Note`)
+    /// are being recorded.
     pub fn update(&mut self, answer: MetadataResponse, version: i16, env: &mut Env<'_>) -> Vec<LeaderChange> {
         if answer.brokers.is_empty() {
             self.failed(env);
@@ -456,7 +460,7 @@ impl Metadata {
             }
         }
         if self.pattern.is_some() {
-            // A response about all topics does not list the deleted ones.
+            // A Metadata response for all topics omits deleted topics instead of reporting an error for them.
             let topics = &self.topics;
             let is_deleted = |topic: Topic| topics.get(&topic).is_none_or(Option::is_none);
             let deleted = self.partitions.iter_mut().filter(|(partition, _)| is_deleted(partition.topic));

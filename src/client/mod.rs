@@ -11,7 +11,7 @@
 //! 4. [`topic_pattern`]: subscriptions to all topics whose names match a pattern, including topics created later.
 //! 5. [`fetch_session`]: incremental fetch sessions (`FetchSessionHandler`), which followers use too.
 //! 6. [`backoff`]: the back-off before a retry (`ExponentialBackoff`).
-//! 7. [`awaited`]: what a client is waiting for, as shown in stories.
+//! 7. [`awaited`]: what a client is waiting for, as shown in the printed story of a run.
 //! 8. `idle_topics`: when a producer forgets a topic (`ProducerMetadata`).
 //!
 //! Left out: throttling. The ApiVersions request: a client learns a broker's release when it connects, or when a frozen

@@ -56,7 +56,8 @@ pub struct ClientSettings {
     pub rebootstraps: bool,
 }
 
-/// Implements `From` for configs that share these setting names. Each client sets `max_in_flight` itself.
+/// Implements `From` to extract the network settings from a client config that has these fields. Each client sets
+/// `max_in_flight` itself.
 macro_rules! settings_of {
     ($($config:ty),*) => {$(
         impl From<&$config> for ClientSettings {
@@ -83,7 +84,8 @@ macro_rules! settings_of {
 settings_of!(ProducerConfig, ConsumerConfig);
 
 impl ClientSettings {
-    /// Applies rule `setup-timeout` to the connection setup timeout, even if the release has no such setting.
+    /// Adjusts the connection setup timeout as the release-dependent rule `setup-timeout` says, even if the release has
+    /// no such setting.
     pub fn by_rules(self, rules: &Rules) -> ClientSettings {
         let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
         let connection_setup =
@@ -140,7 +142,7 @@ pub struct NetworkClient {
     max_idle: Option<Micros>,
     bootstrap: Bootstrap,
     metadata_call: Option<MetadataCall>,
-    /// The part of the node that this client belongs to. It is included in every `CallId`.
+    /// Identifies this network client among the components of its node that send requests. Included in every `CallId`.
     part: u8,
     calls: u64,
     /// Requests that were lost with their connection and that the caller has not collected yet, each with whether a
@@ -170,7 +172,8 @@ impl NetworkClient {
         }
     }
 
-    /// Sets the `part` in this client's call ids, for a node with several components that send requests.
+    /// Sets the component number in this client's request ids (`CallId`), for a node with several components that send
+    /// requests.
     pub fn of_part(self, part: u8) -> NetworkClient {
         NetworkClient { part, ..self }
     }
@@ -194,18 +197,20 @@ impl NetworkClient {
         }
     }
 
-    /// Returns the next request that was lost with its connection. Rule `lost-requests` decides the order.
+    /// Returns the next request that was lost with its connection. The order depends on the release (rule
+    /// `lost-requests`).
     #[inline]
     pub fn next_lost(&mut self) -> Option<CallId> {
         self.next_loss().map(|(call, _)| call)
     }
 
-    /// Like [`Self::next_lost`], but also returns whether the client closed the connection because of a timeout.
+    /// Returns the next request that was lost with its connection, and whether the client closed the connection because
+    /// of a timeout.
     pub fn next_loss(&mut self) -> Option<(CallId, bool)> {
         self.lost.pop_front()
     }
 
-    /// Returns the rules of the client's release.
+    /// Returns the release-dependent behaviour of the client's Kafka release.
     pub fn rules(&self) -> &Rules {
         &self.era.rules
     }
@@ -253,7 +258,8 @@ impl NetworkClient {
         gives_up.min(self.next_timer(now))
     }
 
-    /// Like [`Self::deadline`], for a producer's sender thread, which may sleep past the connection setup timeout.
+    /// Returns when a producer's sender thread must next call [`Self::poll`]. Unlike [`Self::deadline`], this may be
+    /// after the connection setup timeout.
     pub fn deadline_of_sender(&self, now: Time) -> Time {
         let sleeps = || !self.era.rules.setup_timeout.wakes(self.metadata.due_at() <= now);
         let looks_at = |connection: &Connection| match connection.is_connecting() && sleeps() {
@@ -480,8 +486,8 @@ impl NetworkClient {
         }
         self.metadata.request_update();
         // The metadata back-off starts at twice the reconnect back-off. While it grows, a broker can be tried whenever
-        // an update is due, so the client does not rebootstrap. After that, jitter decides in Kafka; here it
-        // rebootstraps.
+        // an update is due, so the client does not rebootstrap. Once it stops growing, random jitter decides whether
+        // Kafka's client rebootstraps; the simulated client always does.
         let delays_rebootstrap = self.settings.rebootstraps
             && channel == Channel::Data
             && self.metadata.back_off_is_growing()

@@ -1,4 +1,4 @@
-//! A test harness for one client, in which the test plays the cluster.
+//! A test harness for one client, in which the test supplies the cluster's responses.
 //!
 //! Connections succeed at once, unless the broker is down. Requests stay pending until the test responds to them.
 
@@ -69,13 +69,13 @@ pub struct Sent {
     pub request: Request,
 }
 
-/// A client under test, with a record of its requests, deliveries and notes.
+/// A client under test, with a record of its requests, its results for the application, and its diagnostic events.
 pub struct Bench<N> {
     /// The client under test.
     pub node: N,
     /// The current simulated time.
     pub now: Time,
-    /// The release and rules of the brokers.
+    /// The Kafka release that the mock brokers run.
     pub peer: Era,
     /// The `transaction.version` feature level that the brokers report.
     pub transaction_version: i16,
@@ -83,9 +83,9 @@ pub struct Bench<N> {
     pub down: BTreeSet<NodeId>,
     /// The requests that are waiting for a response, in the order in which they were sent.
     pub sent: VecDeque<Sent>,
-    /// The deliveries to the application that the test has not consumed yet.
+    /// The records and results that the client has passed to its application and that the test has not examined yet.
     pub delivered: VecDeque<Delivery>,
-    /// The notes that the client has recorded.
+    /// The diagnostic events that the client has emitted.
     pub notes: Vec<ClientNote>,
     /// The nodes that the client has tried to connect to, in order.
     pub connects: Vec<NodeId>,
@@ -141,7 +141,8 @@ impl<N: Node> Bench<N> {
         bench
     }
 
-    /// Passes an input to the client, followed by all inputs that its effects cause immediately.
+    /// Passes an input to the client, followed by any inputs that result from it immediately, such as an established
+    /// connection.
     pub fn input(&mut self, input: Input) {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {

@@ -25,9 +25,9 @@ pub const POLL_TIMEOUT: Micros = Micros(1_000_000);
 /// What the application's thread is doing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Doing {
-    /// The thread is not using the consumer.
+    /// The application thread is not calling the consumer.
     Nothing,
-    /// The thread is inside `poll`.
+    /// The application thread is inside `poll`.
     Polls {
         /// The latest time at which `poll` returns.
         until: Time,
@@ -37,12 +37,12 @@ pub enum Doing {
         /// The time at which processing ends.
         until: Time,
     },
-    /// The thread is inside `commitSync`.
+    /// The application thread is inside `commitSync`.
     Commits {
         /// Whether the thread processes records after the commit.
         works_then: bool,
     },
-    /// The thread is inside `close`, which commits first.
+    /// The application thread is inside the consumer's `close`, which commits offsets first.
     Closes,
 }
 
@@ -61,7 +61,7 @@ pub struct Application {
     owes_commit: bool,
     /// Whether the application has been told to stop calling `poll`.
     has_stopped_polling: bool,
-    /// Whether the application has called `poll` since the last call of `begins_to_poll`.
+    /// Whether the application has called the consumer's `poll` since [`Self::begins_to_poll`] last cleared this flag.
     has_called: bool,
 }
 
@@ -117,7 +117,7 @@ impl Application {
         }
     }
 
-    /// Adds records that `poll` returns to the application's work.
+    /// Adds records that `poll` returns to those that the application has yet to process.
     pub fn take(&mut self, portion: RecordRange) {
         self.work.add(portion);
     }
@@ -153,7 +153,7 @@ impl Application {
         self.work.begin(now, self.processing.per_record, self.processing.threads.max(1) as usize);
     }
 
-    /// Returns the records that the application has finished since the last call of this method.
+    /// Returns the records that the application has finished processing since the last call of this method.
     #[inline]
     pub fn done(&mut self, now: Time) -> Vec<RecordRange> {
         let threads = self.processing.threads.max(1) as usize;
@@ -162,7 +162,7 @@ impl Application {
         done
     }
 
-    /// Returns the time at which the application finishes its next record.
+    /// Returns the time at which the application finishes processing its next record.
     #[inline]
     pub fn next_done_at(&self) -> Time {
         self.work.next_done_at()

@@ -13,7 +13,7 @@ use crate::time::Time;
 /// The numbers of consecutive failures, from which a member computes its back-offs.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct Attempts {
-    /// The deadline of the application call in which `in_call` was counted.
+    /// The deadline of the `poll`, `commitSync` or `close` call whose failed requests `in_call` counts.
     call_ends: Time,
     in_call: [u32; 2],
     pub heartbeats: u32,
@@ -29,7 +29,7 @@ pub(super) enum Failed {
 }
 
 impl Consumer {
-    /// Counts a failure, and returns the time of the next attempt.
+    /// Counts a failed coordinator request, and returns the time at which its back-off ends.
     pub(super) fn retry_at(&mut self, failed: Failed, env: &mut Env<'_>) -> Time {
         let (retry, usual) = (self.retry, env.now + self.config.retry_backoff);
         let member = self.member_mut();
@@ -47,7 +47,7 @@ impl Consumer {
         (env.now + wait).min(call_ends.max(usual))
     }
 
-    /// Counts a failure, and stops the polling thread from sending coordinator requests until the back-off ends.
+    /// Counts a failed request, and stops the polling thread from sending coordinator requests until the back-off ends.
     pub(super) fn back_off(&mut self, failed: Failed, env: &mut Env<'_>) {
         let until = self.retry_at(failed, env);
         self.member_mut().membership.wait_until(until);

@@ -35,7 +35,8 @@ use crate::time::{Micros, Time};
 pub(super) struct AutoCommit {
     interval: Micros,
     due_at: Time,
-    /// When the timer was last checked. `poll` waits for the time that was left then, however long ago that was.
+    /// When the auto-commit timer was last updated. `poll` blocks for the time that remained at that update, however
+    /// long ago it was.
     seen_at: Time,
 }
 
@@ -153,7 +154,8 @@ impl Consumer {
         true
     }
 
-    /// Passes the leader epochs of the committed offsets to the metadata, as `commitAsync` does.
+    /// Updates the last seen leader epochs in the consumer's metadata from the offsets being committed, as
+    /// `commitAsync` does.
     fn update_last_seen_epochs(
         &mut self,
         positions: &[(TopicPartition, Offset, Option<LeaderEpoch>)],
@@ -258,7 +260,8 @@ impl Consumer {
         self.resume_after_commit(sent.commit, env);
     }
 
-    /// Requests the committed offsets of newly assigned partitions. Returns when to try again if no event arrives.
+    /// Requests the committed offsets of newly assigned partitions. Returns the time at which the consumer must wake up
+    /// to retry.
     pub(super) fn fetch_committed_offsets(&mut self, now: Time) -> Time {
         let waits = self.subscriptions.partitions.iter();
         let waits = waits.filter(|assigned| assigned.state == FetchState::AwaitCommitted);

@@ -47,8 +47,8 @@ enum ReadReplica {
 }
 
 impl Consumer {
-    /// Sends a fetch to every broker that has fetchable partitions and no fetch in flight. Returns when to try again if
-    /// no event arrives.
+    /// Sends a fetch to every broker that has fetchable partitions and no fetch in flight. Returns the time at which
+    /// the consumer must wake up to retry.
     pub(super) fn send_fetches(&mut self, env: &mut Env<'_>) -> Time {
         let mut retry_at = Time::NEVER;
         let mut unknown = false;
@@ -227,7 +227,7 @@ impl Consumer {
                 from = until.offset;
             }
         } else if let Some(next) = next.filter(|next| next.offset > position.offset) {
-            // Only the position changes, not the state, so in-flight requests stay valid.
+            // Only the position changes, not the kind of fetch state, so the partition's in-flight requests stay valid.
             assigned.state = FetchState::Fetching(next);
             while let Some((batches, last)) = isolation.take_next(&mut fetched.records) {
                 let is_last = fetched.records.is_empty();
@@ -311,7 +311,7 @@ fn session_with(sessions: &mut Vec<(NodeId, FetchSessionHandler)>, node: NodeId)
     &mut sessions[index].1
 }
 
-/// Returns the position just after a batch.
+/// Returns the consumer's fetch position just after a batch.
 fn after(batch: &BatchHeader, position: Position) -> Position {
     let epoch = batch.partition_leader_epoch;
     let offset_epoch = Some(epoch).filter(|epoch| *epoch != LeaderEpoch::NONE);

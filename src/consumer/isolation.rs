@@ -12,14 +12,15 @@ use crate::messages::fetch::{AbortedTransaction, IsolationLevel};
 
 /// The filter for the batches of one partition in one Fetch response.
 pub(super) struct Isolation {
-    /// The aborted transactions that have not been reached yet, in reverse order. Empty with `read_uncommitted`.
+    /// The aborted transactions that the consumer has not reached yet in the fetched batches, in reverse order. Empty
+    /// with `read_uncommitted`.
     aborted: Vec<AbortedTransaction>,
     /// The ids of the producers whose transactional batches are currently skipped.
     left_out: Vec<i64>,
 }
 
 impl Isolation {
-    /// Creates the filter for a response that lists these aborted transactions.
+    /// Creates the filter of aborted and control batches for a Fetch response that lists these aborted transactions.
     pub fn new(level: IsolationLevel, mut aborted: Vec<AbortedTransaction>) -> Isolation {
         if level == IsolationLevel::ReadUncommitted {
             aborted.clear();
@@ -28,8 +29,9 @@ impl Isolation {
         Isolation { aborted, left_out: Vec::new() }
     }
 
-    /// Removes the next run of visible batches, which may be empty, and the skipped batches that follow it. Returns the
-    /// visible batches and the header of the last removed batch.
+    /// Removes from `batches` the next consecutive batches that the application may see (possibly none), and the
+    /// aborted or control batches that follow them. Returns the visible batches and the header of the last removed
+    /// batch.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
         let given = batches.iter().take_while(|batch| self.gives(batch)).count();
         let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();
@@ -80,7 +82,8 @@ mod tests {
         batch
     }
 
-    /// Returns the offsets of each run of visible batches, with the position after the run.
+    /// Returns the offsets of each group of consecutive batches that the application sees, with the consumer's position
+    /// after the group.
     fn given(
         level: IsolationLevel,
         aborted: &[(i64, i64)],

@@ -42,7 +42,7 @@ pub struct Member {
     commits_ahead: Micros,
     /// The progress of the commit that precedes a rejoin.
     pub(super) before_join: BeforeJoin,
-    /// The generation in which the pending OffsetFetch request was made, if there is one.
+    /// The group generation in which the pending OffsetFetch request was made, if a request is pending.
     pub(super) positions_asked: Option<i32>,
     /// The time at which the commit of `commitSync` or `close` is sent or retried.
     pub(super) commit_again_at: Option<Time>,
@@ -66,13 +66,13 @@ pub struct Member {
 /// The progress of the commit that a member makes before it rejoins.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum BeforeJoin {
-    /// The commit has not been started.
+    /// The offset commit before the rejoin has not been started.
     Open,
     /// The member is waiting for the OffsetCommit response.
     Asked,
-    /// The commit has failed and must be retried.
+    /// The offset commit before the rejoin has failed and must be retried.
     Again,
-    /// The commit has succeeded or has failed permanently.
+    /// The offset commit before the rejoin has succeeded or has failed permanently.
     Done,
 }
 
@@ -81,7 +81,7 @@ pub(super) enum BeforeJoin {
 pub(super) enum RequestPurpose {
     /// A FindCoordinator, JoinGroup, SyncGroup, Heartbeat or LeaveGroup request.
     Membership(ApiKey),
-    /// An OffsetFetch request that was made in this generation.
+    /// An OffsetFetch request, with the group generation in which it was made.
     Positions(i32),
     /// An OffsetCommit request.
     Commit(PendingCommit),
@@ -105,7 +105,7 @@ pub(super) struct PendingCommit {
     pub(super) generation: i32,
 }
 
-/// The origin of an offset commit.
+/// What triggered an offset commit: auto-commit, or a call by the application.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Commit {
     /// The periodic auto-commit.
@@ -127,9 +127,11 @@ pub struct Held {
     pub(super) partition: TopicPartition,
     /// The first offset that has not been returned to the application.
     pub(super) from: Offset,
-    /// The batches to return. Empty if all fetched batches in this range are skipped.
+    /// The fetched batches to return to the application. Empty if all batches in this range are aborted or control
+    /// batches.
     pub(super) batches: Vec<RecordBatch>,
-    /// The position once all batches are returned: after the last one, and after any skipped batches that follow it.
+    /// The consumer's position once all buffered batches are returned: after the last one, and after any aborted or
+    /// control batches that follow it.
     pub(super) until: Position,
     /// Whether more batches from the same fetch are buffered after these.
     pub(super) has_more: bool,
@@ -138,7 +140,7 @@ pub struct Held {
 }
 
 impl Member {
-    /// Whether the member is active and does not know its coordinator.
+    /// Whether the consumer has not been closed and does not know its group coordinator.
     pub fn looks_for_coordinator(&self) -> bool {
         !self.is_closed && self.membership.coordinator().is_none()
     }
@@ -289,7 +291,7 @@ impl Consumer {
                 self.client.metadata.want_matching(pattern);
                 self.subscribe(self.client.metadata.matching().unwrap_or_default(), env);
             }
-            // The consumer has not subscribed since it started.
+            // The command is ignored, because the consumer has not subscribed since it started.
             _ if self.member.is_none() => {}
             MemberCommand::Pause(partitions, paused) => {
                 let own = self.subscriptions.partitions.iter_mut();
@@ -303,7 +305,8 @@ impl Consumer {
         }
     }
 
-    /// Whether a group leader requests metadata for topics that it subscribes to and its group does not read yet.
+    /// Whether a group leader requests metadata for topics that it subscribes to but that are not yet in its group's
+    /// subscription.
     fn asks_for_own_topics(&self) -> bool {
         self.era.rules.new_subscription.asks_for_own(self.config.group.auto_commit)
     }

@@ -72,7 +72,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// Whether a member may move from this phase to `target`. An error can end any phase.
+    /// Whether a member may move from this state of the group protocol to `target`. An error can end any state.
     fn is_transition_valid(self, target: Phase) -> bool {
         match target {
             Phase::Unjoined => true,
@@ -171,7 +171,8 @@ impl Membership {
         }
     }
 
-    /// Starts the heartbeat timer at the consumer's creation time `now`, regardless of when it joins.
+    /// Starts the heartbeat timer at the consumer's creation time `now`, regardless of when the consumer joins its
+    /// group.
     pub fn made_at(self, now: Time) -> Membership {
         Membership { heartbeat_at: now + self.settings.heartbeat_interval, ..self }
     }
@@ -242,7 +243,7 @@ impl Membership {
         self.not_before = now + self.settings.retry_backoff;
     }
 
-    /// Like [`Self::wait`], but the back-off ends at `until`.
+    /// Starts a back-off for coordinator requests that ends at `until`.
     pub(super) fn wait_until(&mut self, until: Time) {
         self.not_before = until;
     }
@@ -306,14 +307,15 @@ impl Membership {
                 self.coordinator = Some(coordinator);
                 self.session_ends_at = now + self.settings.session_timeout;
                 // The heartbeat thread sleeps for one back-off whenever the coordinator is unknown. The application may
-                // commit during that time.
+                // commit offsets during that time.
                 self.heartbeat_at = self.heartbeat_at.max(now + self.settings.retry_backoff);
             }
             Err(_) => self.not_before = now + self.settings.retry_backoff,
         }
     }
 
-    /// Applies `then`, the reaction that rule `failed-commit` prescribes for a rejected commit.
+    /// Reacts to a rejected offset commit as `then` says. The release-dependent rule `failed-commit` selects the
+    /// reaction.
     pub fn on_failed_commit(&mut self, then: Then, refused: Option<KafkaError>) {
         match then {
             Then::Nothing => {}
@@ -344,8 +346,8 @@ impl Membership {
         Some(FindCoordinatorRequest::of_group(&self.settings.group).into())
     }
 
-    /// Like [`Self::look_for_coordinator`], for an asynchronous commit. A consumer with manual assignment skips the
-    /// lookup in some releases (rule `lone-coordinator`).
+    /// Returns the FindCoordinator request that an asynchronous commit needs, if one is due. In some releases a
+    /// consumer with manual assignment skips this lookup (rule `lone-coordinator`).
     pub fn look_to_commit(&mut self, now: Time) -> Option<Request> {
         if self.is_alone && !self.era.rules.lone_coordinator.looks(self.looked_to_commit) {
             return None;
@@ -355,7 +357,8 @@ impl Membership {
         request
     }
 
-    /// Whether auto-commit is stuck: the consumer knows no coordinator, and its release never looks one up for it.
+    /// Whether auto-commit is stuck: the consumer knows no coordinator, and in its release auto-commit never looks one
+    /// up.
     pub fn never_commits(&self) -> bool {
         let rule = self.era.rules.lone_coordinator;
         self.is_alone && self.coordinator.is_none() && !rule.looks(false)
@@ -366,7 +369,8 @@ impl Membership {
         self.finds_coordinator
     }
 
-    /// Changes the member's phase. Panics if the transition is invalid, so callers must first discard late responses.
+    /// Changes the member's state in the group protocol. Panics if the transition is invalid, so callers must first
+    /// discard late responses.
     fn transition_to(&mut self, target: Phase) {
         assert!(
             self.phase.is_transition_valid(target),

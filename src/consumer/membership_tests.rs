@@ -1,4 +1,5 @@
-//! Tests of members that are connected directly to a real coordinator, with no latency and no lost messages.
+//! Tests of group members that are connected directly to the group coordinator's code, with no latency and no lost
+//! messages.
 
 use super::*;
 use crate::consumer::assignor::{PartitionRacks, Subscription, validate_cooperative};

@@ -61,7 +61,7 @@ use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 pub struct Consumer {
     config: ConsumerConfig,
     rule: PositionValidation,
-    /// The bug that is planted in this client to test the checkers, if any (rule `planted`).
+    /// The bug that is deliberately planted in this client to test the simulator's checkers, if any (rule `planted`).
     planted: Planted,
     retry: ExponentialBackoff,
     client: NetworkClient,
@@ -139,7 +139,8 @@ impl Consumer {
         }
     }
 
-    /// Shifts the consumer's metadata refresh by `phase`, and also its heartbeats and auto-commits once it subscribes.
+    /// Offsets the consumer's periodic timers by `phase`, so that clients do not all act at the same time: the metadata
+    /// refresh, and once it subscribes also its heartbeats and auto-commits.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
         let group = &self.config.group;
@@ -164,7 +165,7 @@ impl Consumer {
         self.client.metadata.due_at()
     }
 
-    /// Returns what the consumer is waiting for, for use in stories.
+    /// Returns what the consumer is waiting for, so that the printed story of a run can explain a stall.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| Awaited::Answer { from, call, written: None };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
@@ -241,8 +242,8 @@ impl Consumer {
         }
     }
 
-    /// Returns the leaders of the partitions whose state satisfies `waits` and whose request is due, and the time at
-    /// which the next back-off ends. Requests metadata if a leader is unknown.
+    /// Returns the leaders to send a request to: those of the partitions whose fetch state satisfies `waits` and that
+    /// are not in a back-off. Also returns when the next back-off ends. Requests metadata if a leader is unknown.
     fn find_targets(
         &mut self,
         waits: impl Fn(&FetchState) -> bool,

@@ -24,7 +24,8 @@ use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
 impl Consumer {
-    /// Sends ListOffsets for the partitions that need a reset. Returns when to try again if no event arrives.
+    /// Sends ListOffsets for the partitions that need an offset reset. Returns the time at which the consumer must wake
+    /// up to retry.
     pub(super) fn send_list_offsets(&mut self, env: &mut Env<'_>) -> Time {
         let waits = |state: &FetchState| matches!(state, FetchState::AwaitReset { .. });
         let (mut targets, mut retry_at) = self.find_targets(waits, env);
@@ -142,7 +143,8 @@ impl Consumer {
         };
         let FetchState::AwaitReset { to, from, by_policy } = assigned.state else { return };
         if offset == Offset::NONE {
-            // No record is that recent, so `offsetsForTimes` returns `null`. The application seeks to the end.
+            // No record has the requested timestamp or a later one, so `offsetsForTimes` returns `null`. The
+            // application seeks to the end.
             return assigned.transition(FetchState::AwaitReset { to: End::Latest, from, by_policy });
         }
         assigned.transition(FetchState::Fetching(Position { offset, offset_epoch: None, leader }));

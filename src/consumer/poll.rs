@@ -81,7 +81,8 @@ impl Consumer {
             self.member_mut().membership.on_metadata(&topics);
             self.topics_seen = self.client.metadata.version();
         }
-        // `poll` validates positions after it has committed. So the commit includes the partitions of a deleted topic.
+        // `poll` validates positions only after it has committed offsets, so the commit includes the partitions of a
+        // deleted topic.
         let is_synchronous = self.era.rules.commit_before_joining.is_synchronous();
         let member = self.member_mut();
         let commits_next = member.auto_commit.is_some() && member.membership.is_about_to_join(now);
@@ -182,7 +183,7 @@ impl Consumer {
         let member = self.member_mut();
         match member.before_join {
             BeforeJoin::Open => member.before_join_until = env.now + timeout,
-            // The member returns no records between its last commit attempt and its JoinGroup.
+            // `poll` returns no records between the member's last attempt to commit offsets and its JoinGroup request.
             BeforeJoin::Again if member.membership.not_before() > env.now => {}
             BeforeJoin::Asked | BeforeJoin::Again if member.before_join_until <= env.now => {
                 member.forget_commit(Commit::BeforeJoin);
@@ -217,8 +218,8 @@ impl Consumer {
         commits_again && !meanwhile.reads
     }
 
-    /// Whether the member may join: with a pattern subscription it first waits for pending metadata. Rule
-    /// `matching-topics` decides whether it requests a refresh.
+    /// Whether the member may join its group. A member with a pattern subscription first waits for a pending metadata
+    /// update, and rule `matching-topics` decides whether it requests one.
     fn knows_matching_topics(&mut self, env: &mut Env<'_>) -> bool {
         if !self.client.metadata.has_pattern() || !self.member_mut().membership.is_about_to_join(env.now) {
             return true;
@@ -368,8 +369,8 @@ impl Consumer {
 }
 
 impl Held {
-    /// Takes up to `most` records. Returns their number, the position after them, and the batches that contain them.
-    /// The last batch may contain further records.
+    /// Takes up to `most` buffered records for the application. Returns their number, the consumer's position after
+    /// them, and the batches that contain them. The last batch may contain further records.
     fn take(
         &mut self,
         position: Position,

@@ -27,7 +27,8 @@ use crate::time::Time;
 /// The first version of OffsetsForLeaderEpoch that clients have permission to use (KIP-320).
 const USABLE: i16 = 3;
 
-/// Whether a broker may support position validation. True if it is not connected, as its version is then unknown.
+/// Whether a broker may support position validation. True if the broker is not connected, as its API versions are then
+/// unknown.
 pub(super) fn can_validate(client: &NetworkClient, node: NodeId) -> bool {
     !client.is_connected(node)
         || client.version(node, ApiKey::OffsetsForLeaderEpoch).is_some_and(|version| version >= USABLE)
@@ -50,8 +51,8 @@ impl Consumer {
         }
     }
 
-    /// Sends OffsetsForLeaderEpoch for the positions that await validation. Returns when to try again if no event
-    /// arrives.
+    /// Sends OffsetsForLeaderEpoch for the positions that await validation. Returns the time at which the consumer must
+    /// wake up to retry.
     pub(super) fn send_validations(&mut self, env: &mut Env<'_>) -> Time {
         if !self.rule.tracks_epochs() {
             return Time::NEVER;
@@ -73,7 +74,8 @@ impl Consumer {
         retry_at
     }
 
-    /// Accepts all positions led by `node` without validation, because that broker is too old to support it.
+    /// Accepts the positions of all partitions that `node` leads without validation, because that broker is too old to
+    /// support it.
     fn skip_validation(&mut self, node: NodeId) {
         for assigned in &mut self.subscriptions.partitions {
             if let FetchState::AwaitValidation(position) = assigned.state
@@ -84,7 +86,8 @@ impl Consumer {
         }
     }
 
-    /// Returns the validations that are due, each with the node of the partition's leader.
+    /// Returns the OffsetsForLeaderEpoch queries that are due for position validation, each with the node of the
+    /// partition's leader.
     fn due_validations(&self, now: Time) -> Vec<(NodeId, EpochQuestion)> {
         let due = self
             .subscriptions

@@ -46,7 +46,7 @@ fn order(era: &Era) -> Order {
     *era.release.look_up(ORDER).expect("the table has an entry for the first release")
 }
 
-/// The newest version that a release writes.
+/// Returns the newest version of the consumer protocol that a release writes.
 pub fn newest_version(era: &Era) -> i16 {
     *era.release.look_up(VERSIONS).expect("the table has an entry for the first release")
 }

@@ -29,7 +29,8 @@ pub struct Position {
     pub offset: Offset,
     /// The leader epoch of the last record read, if it has one.
     pub offset_epoch: Option<LeaderEpoch>,
-    /// The leader that the position was last checked against. Set only if rule `position-validation` tracks epochs.
+    /// The leader that the consumer's position was last validated against. Set only in releases whose consumer tracks
+    /// leader epochs (rule `position-validation`).
     pub leader: Option<Leader>,
 }
 
@@ -40,7 +41,7 @@ pub enum End {
     Earliest,
     /// The end of the log as consumers see it: the high watermark or the last stable offset.
     Latest,
-    /// The first record with this timestamp or a later one.
+    /// Reset to the offset of the first record with this timestamp or a later one.
     Since(Timestamp),
 }
 
@@ -51,7 +52,7 @@ pub enum FetchState {
     AwaitCommitted,
     /// The consumer is waiting for a ListOffsets response.
     AwaitReset {
-        /// The target of the reset.
+        /// Where the offset reset moves the position: to the start of the log, to its end, or to a timestamp.
         to: End,
         /// The position before the reset, if there was one.
         from: Option<Offset>,
@@ -73,7 +74,8 @@ pub struct AssignedPartition {
     pub partition: TopicPartition,
     /// The fetch state of the partition.
     pub state: FetchState,
-    /// The in-flight ListOffsets or OffsetsForLeaderEpoch request for this state. Responses to others are stale.
+    /// The in-flight ListOffsets or OffsetsForLeaderEpoch request for the partition's current fetch state. Responses to
+    /// other requests are stale.
     pub asked: Option<CallId>,
     /// The in-flight fetches and their fetch offsets. There is at most one per broker, and rarely more than one.
     pub fetches: Vec<(CallId, Offset)>,
@@ -89,7 +91,7 @@ pub struct AssignedPartition {
     pub is_held: bool,
     /// Whether the application has paused the partition (`pause`).
     pub is_paused: bool,
-    /// The error of the last fetch, if it failed. A repeated error is not noted again.
+    /// The error of the partition's last fetch, if it failed. Used to report a repeated error only once.
     pub refused: Option<KafkaError>,
 }
 
@@ -194,7 +196,8 @@ impl AssignedPartition {
         true
     }
 
-    /// Handles metadata without a leader: a position with a leader epoch awaits validation until there is one.
+    /// Handles metadata in which the partition has no leader: a position with a leader epoch awaits validation until a
+    /// leader is known.
     pub fn has_no_leader(&mut self) {
         if let Some(position) = self.position().filter(|position| position.leader.is_some())
             && position.offset_epoch.is_some()
@@ -203,8 +206,9 @@ impl AssignedPartition {
         }
     }
 
-    /// Handles the current leader from the metadata (`maybeValidatePosition`). `can_validate` is false if the leader is
-    /// known to be too old for validation. Used only if rule `position-validation` tracks epochs.
+    /// Handles the partition's current leader from the metadata (`maybeValidatePosition`). `can_validate` is false if
+    /// the leader is known to be too old for position validation. Used only in releases whose consumer tracks leader
+    /// epochs (rule `position-validation`).
     pub fn leader_is(&mut self, leader: Leader, can_validate: bool) {
         let Some(position) = self.position().filter(|position| position.leader != Some(leader)) else {
             return;

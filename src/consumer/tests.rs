@@ -1,4 +1,4 @@
-//! Tests of a consumer against brokers that the test plays.
+//! Tests of a consumer against mock brokers, whose responses each test supplies.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
@@ -26,7 +26,8 @@ fn consumer(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
     Bench::new(Consumer::new(config, era.clone(), vec![NodeId(1)]), era)
 }
 
-/// A consumer that reads partition 0 of `orders` at offset 5 from broker 1, epoch 2, and knows broker 2.
+/// Returns a consumer that reads partition 0 of `orders` at offset 5 from broker 1 in leader epoch 2, and knows broker
+/// 2.
 fn reading(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
     let mut bench = consumer(release, settings);
     bench.command(Command::Assign(vec![(orders(0), StartAt::Offset(Offset(3)))]));
@@ -38,7 +39,7 @@ fn reading(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
     bench
 }
 
-/// A batch of `count` records from `offset` on, of this leader epoch.
+/// Builds a batch of `count` records with base offset `offset` and leader epoch `epoch`.
 fn batch(offset: i64, count: usize, epoch: i32) -> RecordBatch {
     let record = ProducerRecord { key: None, value: None, headers: Vec::new() };
     let mut batch = records::build(&vec![(Timestamp(1), record); count]);
@@ -54,7 +55,7 @@ fn asked(sent: &Sent) -> Vec<FetchPartition> {
     }
 }
 
-/// Partition and offset of each partition fetched.
+/// Returns the partition number and the fetch offset of each partition in a Fetch request.
 fn offsets(sent: &Sent) -> Vec<(i32, i64)> {
     asked(sent).iter().map(|asked| (asked.partition.partition, asked.fetch_offset.0)).collect()
 }
@@ -93,7 +94,8 @@ fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
     bench.answer(sent, FetchResponse::of(partitions));
 }
 
-/// Returns the partition, start offset and new position of each delivery since the last call.
+/// Returns the partition, start offset and new position of each range of records that `poll` has returned since the
+/// last call.
 fn polled(bench: &mut ConsumerBench) -> Vec<(i32, i64, i64)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Polled { partition, from, position, .. } => (partition.partition, from.0, position.0),
@@ -113,7 +115,7 @@ fn listed(bench: &mut ConsumerBench, sent: &Sent, offset: i64) {
     bench.answer(sent, ListOffsetsResponse { partitions });
 }
 
-/// The leader moves to broker 2, epoch 3, and the consumer finds out.
+/// Moves the partition's leadership to broker 2 in leader epoch 3, and lets the consumer learn of the change.
 fn move_leader(bench: &mut ConsumerBench) {
     let refuse = |bench: &mut ConsumerBench| {
         let sent = bench.take(ApiKey::Fetch);

@@ -8,7 +8,7 @@ use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// A record that a thread is processing.
+/// A consumed record that one of the application's threads is processing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct Busy {
     until: Time,
@@ -34,7 +34,7 @@ impl Work {
         }
     }
 
-    /// Gives each idle thread its next record at time `at`. A record takes `each` to process.
+    /// Gives each idle application thread its next record at time `at`. Processing a record takes the duration `each`.
     pub fn begin(&mut self, at: Time, each: Micros, threads: usize) {
         while self.busy.len() < threads {
             let Some(portion) = self.waits.front_mut() else { return };
@@ -46,7 +46,8 @@ impl Work {
         }
     }
 
-    /// Returns the records that have finished by `now`, in the order in which they finished, and starts the next ones.
+    /// Returns the records whose processing has finished by `now`, in the order in which they finished, and starts the
+    /// next ones.
     #[inline]
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<RecordRange> {
         let mut done: Vec<RecordRange> = Vec::new();
@@ -60,7 +61,7 @@ impl Work {
             let Busy { until, partition, offset } = self.busy.remove(index);
             add(RecordRange { partition, from: offset, to: offset + 1 });
             if each == Micros::ZERO && threads == 1 && self.busy.is_empty() {
-                // Records that take no time can all finish at once, without a loop iteration for each.
+                // If processing takes no time, all records finish at once, without a loop iteration for each.
                 self.waits
                     .drain(..)
                     .for_each(|portion| add(RecordRange { to: portion.to.max(portion.from + 1), ..portion }));
@@ -74,13 +75,14 @@ impl Work {
         (0..self.busy.len()).min_by_key(|index| self.busy[*index].until)
     }
 
-    /// Returns the time at which the next record finishes.
+    /// Returns the time at which the application finishes processing its next record.
     #[inline]
     pub fn next_done_at(&self) -> Time {
         self.first_done().map_or(Time::NEVER, |index| self.busy[index].until)
     }
 
-    /// Returns when a single thread finishes all records, if each record that it has not started takes `each`.
+    /// Returns when a single thread finishes processing all records, if each record that it has not started takes the
+    /// duration `each`.
     pub fn ends_at(&self, now: Time, each: Micros) -> Time {
         let begun = self.busy.iter().map(|busy| busy.until).max().unwrap_or(now);
         let left: i64 = self.waits.iter().map(|portion| portion.to - portion.from).sum();
@@ -126,7 +128,7 @@ mod tests {
     fn several_threads_overtake_each_other() {
         let mut work = Work::default();
         work.add(portion(0, 4));
-        // The first record takes longer than the others.
+        // The first record takes longer to process than the others.
         work.begin(Time(0), Micros(100), 1);
         work.begin(Time(0), Micros(10), 2);
         assert_eq!(work.done(Time(30), Micros(10), 2), [portion(1, 4)]);

@@ -9,7 +9,7 @@
 //! 5. A batch that has waited too long *expires*. From 2.1 on, that is `delivery.timeout.ms` after its creation,
 //!    whether or not it was sent (KIP-91). Before 2.1, it is `request.timeout.ms` after its creation or, for a retry,
 //!    after its back-off, and never while its partition is muted.
-//! 6. A new send is appended to the last batch of its partition, if that batch has room. A batch is ready when it is
+//! 6. New records are appended to the last batch of their partition, if that batch has room. A batch is ready when it is
 //!    full, when another batch follows it, when `linger.ms` has passed, or when the producer is out of buffer memory.
 
 use super::batches::{Part, ProducerBatch};
@@ -42,7 +42,7 @@ pub struct Accumulator {
     filled: Vec<TopicPartition>,
     /// The approximate memory use of the queued batches, in bytes.
     pub held: u64,
-    /// The send that was appended last, and its partition.
+    /// The `send()` call whose records were appended last, and their partition.
     newest: Option<(SendId, TopicPartition)>,
     /// The partition at which the next drain starts (`drain_order.rs`). A drain that fills its request sets this to the
     /// partition that did not fit.
@@ -139,7 +139,7 @@ impl Accumulator {
         queue.batches.push_back(batch);
     }
 
-    /// Returns whether the last batch of a partition is open, and whether `record` fits into it.
+    /// Returns whether the last batch of a partition is open for appends, and whether `record` fits into it.
     pub fn last_batch(
         &self,
         partition: TopicPartition,
@@ -153,8 +153,8 @@ impl Accumulator {
         }
     }
 
-    /// Appends the records of a send to the last batch of its partition, and to new batches as needed. Returns the
-    /// number of bytes added.
+    /// Appends the records of a `send()` call to the last batch of their partition, and to new batches as needed.
+    /// Returns the number of bytes added.
     pub fn gather(
         &mut self,
         send: SendId,
@@ -201,7 +201,8 @@ impl Accumulator {
         grown
     }
 
-    /// Returns the batch that ends with `send`, if that is the latest send and the batch is still open.
+    /// Returns the batch that ends with the records of the `send()` call `send`, if that is the latest call and the
+    /// batch is still open.
     pub(super) fn last_appended_batch(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
         let (_, partition) = self.newest.filter(|(newest, _)| *newest == send)?;
         Some((partition, self.queues.get_mut(partition)?.batches.back_mut()?.open.as_deref_mut()?))
@@ -252,7 +253,7 @@ impl Accumulator {
             .flat_map(|queue| queue.batches.iter_mut().filter(|batch| batch.attempts > 0).take(queue.retries))
     }
 
-    /// Whether sends share batches. They always do.
+    /// Whether the records of several `send()` calls can share a batch. Always true.
     #[deprecated(since = "0.1.1", note = "sends always share batches")]
     pub fn gathers(&self) -> bool {
         true
@@ -314,7 +315,7 @@ impl Accumulator {
             .map(|(partition, _)| partition)
     }
 
-    /// Like [`Self::ready`], but also returns the partitions whose first batch is only waiting for `linger.ms`.
+    /// Returns the partitions whose first batch is ready to be sent or is only waiting for `linger.ms`.
     pub fn sendable(&self, now: Time) -> impl Iterator<Item = TopicPartition> {
         self.filled().filter(move |(_, queue)| queue.sendable(now).is_some()).map(|(partition, _)| partition)
     }

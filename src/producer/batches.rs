@@ -1,9 +1,9 @@
-//! A producer's batches, and how the records of a send are divided among them (`ProducerBatch`).
+//! A producer's batches, and how the records of a `send()` call are divided among them (`ProducerBatch`).
 //!
-//! A batch holds the records of all sends that arrive while it is open ([`super::open_batch`]). A send that does not
-//! fit into `batch.size` is spread over several batches, each with at least one record. All records of a send get the
-//! wall-clock time at which they are appended (`CreateTime`). A batch uses the message format of the producer's
-//! release.
+//! A batch holds the records of all `send()` calls that are made while it is open ([`super::open_batch`]). If the
+//! records of one call do not fit into `batch.size`, they are spread over several batches, each with at least one
+//! record. All records of a call get the wall-clock time at which they are appended (`CreateTime`). A batch uses the
+//! message format of the producer's release.
 //!
 //! A batch that a broker rejects as too large is split (`split.rs`).
 
@@ -18,23 +18,24 @@ use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
 use crate::time::{Time, Timestamp};
 
-/// The records that one send contributes to a batch.
+/// The records that one `send()` call contributes to a producer batch.
 #[derive(Copy, Clone, Debug)]
 pub struct Part {
-    /// The send that the records belong to.
+    /// The `send()` call that the records belong to.
     pub send: SendId,
-    /// The index of this batch among the send's batches, and the number of those batches.
+    /// The index of this batch among the batches that hold the `send()` call's records, and the number of those
+    /// batches.
     pub piece: (u32, u32),
-    /// The index of the part's first record in the batch.
+    /// The index, within the batch, of the first record from this `send()` call.
     pub first: u32,
 }
 
 /// A batch that is queued or in flight.
 #[derive(Clone, Debug)]
 pub struct ProducerBatch {
-    /// The send that contributed the first records of the batch.
+    /// The `send()` call that contributed the first records of the batch.
     pub part: Part,
-    /// The sends that contributed the later records of the batch.
+    /// The `send()` calls that contributed the later records of the batch.
     pub others: Vec<Part>,
     /// The records, while the batch is still open for appends.
     pub open: Option<Box<OpenBatch>>,
@@ -51,7 +52,7 @@ pub struct ProducerBatch {
     pub last_attempt: Time,
     /// The end of the retry back-off. The batch is not sent earlier.
     pub not_before: Time,
-    /// Whether an attempt had an unknown outcome, so that the batch may be in the log.
+    /// Whether an attempt to send the batch had an unknown outcome, so that the batch may be in the log.
     pub may_have_been_appended: bool,
     /// Whether the batch has been given a new sequence number since it was last sent.
     pub is_renumbered: bool,
@@ -90,7 +91,7 @@ impl ProducerBatch {
         }
     }
 
-    /// Returns the part of each send in the batch, in order.
+    /// Returns, in order, which records each `send()` call has contributed to the batch.
     pub fn parts(&self) -> impl Iterator<Item = &Part> {
         std::iter::once(&self.part).chain(&self.others)
     }
@@ -144,7 +145,8 @@ impl ProducerBatch {
     }
 }
 
-/// Makes closed, uncompressed batches of the records of one send, oldest first. Each has at least one record.
+/// Builds closed, uncompressed batches from the records of one `send()` call, oldest first. Each has at least one
+/// record.
 #[deprecated(since = "0.1.1", note = "use `Accumulator::gather`, which lets sends share a batch")]
 pub fn batches_of(
     send: SendId,
@@ -196,7 +198,8 @@ pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
     40 + length(&record.key) + length(&record.value) + headers.sum::<u64>()
 }
 
-/// Returns the size in bytes of a record with these deltas from the start of its batch (`DefaultRecord.sizeInBytes`).
+/// Returns the size in bytes of a record with these offset and timestamp deltas from the start of its batch
+/// (`DefaultRecord.sizeInBytes`).
 #[inline]
 pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_delta: i64) -> u64 {
     let bytes = |bytes: Option<usize>| match bytes {
@@ -216,7 +219,7 @@ pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_
     varint_size(body as i64) + body
 }
 
-/// The length of a number as a zigzag varint.
+/// Returns the number of bytes that a number takes as a zigzag varint.
 #[inline]
 fn varint_size(number: i64) -> u64 {
     varint::size(number) as u64

@@ -1,4 +1,4 @@
-//! Tests of a producer's batching and partitioning, against brokers that the test plays.
+//! Tests of a producer's batching and partitioning, against mock brokers whose responses each test supplies.
 
 use super::tests::{
     ProducerBench, acked, connected, failed, partitions, producer, respond, send, send_records,
@@ -154,7 +154,7 @@ fn produce_each_builds_the_same_batches_as_separate_sends() {
                 let mut bench =
                     producer(release, &[("batch.size", "700"), ("compression.type", codec), ("acks", "1")]);
                 send(&mut bench, 0, 0);
-                // Without leaders nothing is sent between two records.
+                // The partitions have no leaders, so the producer sends no request between two records.
                 bench.answer_metadata(&[1, 2], &[(None, 0); 3]);
                 commands.into_iter().for_each(|command| bench.command(command));
                 let all = bench.node.accumulator.all();

@@ -19,7 +19,8 @@ impl Producer {
         self.is_closing && self.blocked.is_empty() && !self.hangs
     }
 
-    /// Exits the process if no work is left. Returns whether it started an abort, so that the sender must run again.
+    /// Exits the closing producer's process if no work is left. Returns whether the producer started to abort its
+    /// transaction, in which case the sender must run again.
     pub(super) fn continue_closing(&mut self, env: &mut Env<'_>) -> bool {
         if self.has_sender && self.has_batches() {
             return false;
@@ -41,6 +42,6 @@ pub(super) enum Ending {
     AbortStarted,
     /// The producer is waiting for the transaction coordinator.
     UnderWay,
-    /// There is no open transaction, or the producer leaves it open.
+    /// The closing producer has no open transaction, or leaves its transaction open.
     Over,
 }

@@ -10,7 +10,8 @@ use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::node::Env;
 use std::collections::BTreeMap;
 
-/// The state that decides the drain order. It is empty until a request is full or a batch fails.
+/// The state that decides in which order the producer drains its partitions' batches into requests. It is empty until a
+/// request is full or a batch fails.
 #[derive(Clone, Default, Debug)]
 pub(super) struct DrainOrder {
     /// For each broker, the index of the partition with which its next request starts (`drainIndex`). The key `None` is
@@ -32,7 +33,8 @@ impl Producer {
             .collect()
     }
 
-    /// Returns the partition with which the next request to a broker starts, or `None` to start with the first.
+    /// Returns the partition whose batch goes first into the next Produce request to a broker, or `None` to start with
+    /// the broker's first partition.
     pub(super) fn first_partition_to_drain(&mut self, node: NodeId) -> Option<TopicPartition> {
         if self.drain_order.places.is_empty() {
             return None;

@@ -1,7 +1,7 @@
 //! An application calls `send()` for many records in a loop, before the sender runs again ([`Command::ProduceEach`]).
 //!
 //! Each record goes to the same partition and batch as if it were sent alone. Consecutive records in one batch succeed
-//! or fail together, so they are tracked as one send, under the id of the first ([`Delivery::Taken`]).
+//! or fail together, so they are tracked as one `send()` call, under the id of the first ([`Delivery::Taken`]).
 //!
 //! [`Command::ProduceEach`]: crate::command::Command::ProduceEach
 
@@ -28,22 +28,25 @@ impl Producer {
             let (key, value) = (record.key.clone(), record.value.clone());
             let (effects, left) = (env.effects.len(), records.len());
             self.enqueue_send(send, to, vec![record], env);
-            // No memory is released during the loop, so all later records wait behind the first one that has to.
+            // No buffer memory is released during the loop, so once one record has to wait for memory, all later
+            // records wait too.
             if !self.accumulator.is_exhausted {
                 self.admit(env);
             }
-            // In message format v1 each record is a separate log entry that can be lost alone, so sends are not merged.
+            // In message format v1 each record is a separate log entry that can be lost alone, so `send()` calls are
+            // tracked separately.
             if self.format == MessageFormat::V2 {
                 self.append_following_records(send, to, key, &mut records, env);
             }
             let count = 1 + left - records.len();
-            // `Taken` must precede any other delivery for this send.
+            // The application must get `Delivery::Taken` before any result of this `send()` call.
             env.effects.insert(effects, Effect::Deliver(Delivery::Taken { send, topic, value, count }));
             send.0 += count as u64;
         }
     }
 
-    /// If `send` has just been appended to a batch, also appends the following records that would go to that batch.
+    /// If the record of the `send()` call `send` has just been appended to a batch, also appends the following records
+    /// that would go to that batch.
     fn append_following_records(
         &mut self,
         send: SendId,

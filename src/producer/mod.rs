@@ -1,4 +1,5 @@
-//! A producer (`KafkaProducer`): collects an application's sends into batches, and sends them to the partition leaders.
+//! A producer (`KafkaProducer`): collects the records of an application's `send()` calls into batches, and sends them
+//! to the partition leaders.
 //!
 //! 1. A send to an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]).
 //! 2. If the send names no partition, the [`partitioner`] chooses one. The records are appended to one or more
@@ -73,7 +74,7 @@ pub struct Producer {
     format: MessageFormat,
     /// Whether the producer's release has a Produce version that supports message format v2.
     speaks_v2: bool,
-    /// The bug that is planted in this client to test the checkers, if any (rule `planted`).
+    /// The bug that is deliberately planted in this client to test the simulator's checkers, if any (rule `planted`).
     planted: Planted,
     new_partition: NewPartition,
     empty_batch_size: EmptyBatchSize,
@@ -86,13 +87,14 @@ pub struct Producer {
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
-    /// The sends that are waiting for metadata or for buffer memory, oldest first.
+    /// The `send()` calls that are waiting for metadata or for buffer memory, oldest first.
     blocked: VecDeque<BlockedSend>,
-    /// The approximate memory use of the `blocked` sends, in bytes.
+    /// The approximate memory use of the records of the blocked `send()` calls, in bytes.
     held_by_blocked: u64,
-    /// The number of leading `blocked` sends that have been checked, and the metadata version used for the check.
+    /// How many of the oldest blocked `send()` calls have already been found unable to proceed, and the metadata
+    /// version at that check.
     checked_sends: (usize, u64),
-    /// An upper bound of how much of `buffer.memory` is in use. It is exact while a send waits for memory.
+    /// An upper bound of how much of `buffer.memory` is in use. It is exact while a `send()` call waits for memory.
     memory_in_use: u64,
     /// The time at which the last `send()` that waited for memory returned. The application has one thread, so the
     /// `max.block.ms` of later sends starts only then.
@@ -113,21 +115,22 @@ pub struct Producer {
     leaders: Vec<(NodeId, BrokerId)>,
 }
 
-/// A send that is waiting for metadata (`KafkaProducer.waitOnMetadata`) or for buffer memory.
+/// A `send()` call that is waiting for metadata (`KafkaProducer.waitOnMetadata`) or for buffer memory.
 #[derive(Clone, Debug)]
 struct BlockedSend {
     send: SendId,
     partition: TopicPartition,
     records: Vec<ProducerRecord>,
     gives_up_at: Time,
-    /// The metadata version at the time when the send started to wait.
+    /// The metadata version at the time when the `send()` call started to wait.
     since: u64,
-    /// Whether the send is waiting for buffer memory. The note about it is recorded only once.
+    /// Whether the `send()` call is waiting for buffer memory. Used to report the wait only once.
     waits_for_memory: bool,
 }
 
 impl Producer {
-    /// Shifts the producer's periodic metadata refresh by `phase`.
+    /// Offsets the producer's periodic metadata refresh by `phase`, so that clients do not all refresh at the same
+    /// time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
     }
@@ -186,7 +189,7 @@ impl Producer {
         self.client.metadata.version() == 0
     }
 
-    /// Returns what the producer is waiting for, for use in stories.
+    /// Returns what the producer is waiting for, so that the printed story of a run can explain a stall.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| {
             let sent = self.in_flight.iter().find(|sent| sent.call() == call);
@@ -271,7 +274,7 @@ impl Producer {
         u64::from(self.config.max_request_size).min(self.config.buffer_memory.unwrap_or(u64::MAX))
     }
 
-    /// Returns the time at which a blocked send reaches `max.block.ms`.
+    /// Returns the time at which a blocked `send()` call reaches `max.block.ms`.
     fn gives_up_at(&self, blocked: &BlockedSend) -> Time {
         blocked.gives_up_at.max(self.resumed_at + self.config.max_block)
     }
@@ -282,10 +285,11 @@ impl Producer {
         hangs && self.partitioner.is_free(to, records[0].key.as_deref())
     }
 
-    /// Appends the blocked sends that now have metadata and buffer memory, and fails those that have timed out.
+    /// Appends the records of the blocked `send()` calls that now have metadata and buffer memory, and fails the calls
+    /// that have timed out.
     ///
-    /// Sends that were checked before are skipped when nothing can have changed for them: the metadata is the same,
-    /// there is still no memory, and a later send times out after an earlier one.
+    /// Calls that were checked before are skipped when nothing can have changed for them: the metadata is the same,
+    /// there is still no memory, and a later call times out after an earlier one.
     fn admit(&mut self, env: &mut Env<'_>) {
         let version = self.client.metadata.version();
         let mut known = if self.checked_sends.1 == version { self.checked_sends.0 } else { 0 };
@@ -344,7 +348,8 @@ impl Producer {
         self.accumulator.is_exhausted = is_full;
     }
 
-    /// Appends a send to its partition's queue. `had_to` is true if the application or the key fixed the partition.
+    /// Appends the records of a `send()` call to their partition's queue. `had_to` is true if the application or the
+    /// key fixed the partition.
     fn append(
         &mut self,
         send: SendId,
@@ -370,7 +375,8 @@ impl Producer {
         self.partitioner.appended(partition, had_to, size, !before);
     }
 
-    /// Returns the partition for a send: the one that `to` names, or else the partitioner's choice.
+    /// Returns the partition for the records of a `send()` call: the one that `to` names, or else the partitioner's
+    /// choice.
     fn place(
         &mut self,
         to: TopicPartition,
@@ -394,8 +400,8 @@ impl Producer {
         TopicPartition { partition, ..to }
     }
 
-    /// Whether `buffer.memory` has room for the blocked send at `place`. A send of several records that is larger than
-    /// the whole buffer waits until the buffer is empty.
+    /// Whether `buffer.memory` has room for the blocked `send()` call at index `place`. A call whose records together
+    /// exceed the whole buffer waits until the buffer is empty.
     fn has_memory_for(&mut self, place: usize, wall: Timestamp) -> bool {
         let Some(memory) = self.config.buffer_memory else { return true };
         let BlockedSend { partition, records, .. } = &self.blocked[place];
@@ -409,7 +415,7 @@ impl Producer {
         self.memory_in_use == 0 || self.memory_in_use + needed <= memory
     }
 
-    /// Whether a send waits for memory, and batches were released after the send was last checked.
+    /// Whether a `send()` call waits for buffer memory, and batches were released after the call was last checked.
     fn has_released_memory(&self) -> bool {
         self.accumulator.is_exhausted && self.count_memory() < self.memory_in_use
     }
@@ -464,7 +470,7 @@ impl Producer {
         };
         let call_ends =
             self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
-        // The oldest blocked send times out first.
+        // The oldest blocked `send()` call times out first.
         let gives_up = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
         self.wake_at = retry_at
             .min(gives_up)

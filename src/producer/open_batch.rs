@@ -42,13 +42,14 @@ impl CompressionRatios {
         self.0.get(&topic).copied().unwrap_or(1.0)
     }
 
-    /// Resets a topic's estimate to 1 (no compression). Called after a batch was rejected as too large.
+    /// Resets a topic's estimated compression ratio to 1 (no compression). Called after a batch was rejected as too
+    /// large.
     pub fn forget(&mut self, topic: Topic) {
         self.0.remove(&topic);
     }
 
-    /// Updates a topic's estimate from a compressed batch. The estimate falls slowly but rises at once, because an
-    /// estimate that is too low produces batches that the broker rejects.
+    /// Updates a topic's estimated compression ratio from a compressed batch. The estimate falls slowly but rises at
+    /// once, because an estimate that is too low produces batches that the broker rejects.
     pub fn observe(&mut self, topic: Topic, observed: Option<f32>) {
         let Some(observed) = observed else { return };
         let expected = self.0.entry(topic).or_insert(1.0);

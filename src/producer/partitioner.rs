@@ -19,7 +19,7 @@ use crate::node::{Entropy, Purpose};
 use crate::rules::keyless_records::{KeylessRecords, SoFar};
 use std::collections::BTreeMap;
 
-/// Chooses the partition for records whose send does not name one.
+/// Chooses the partition for records for which the application has not specified one.
 #[derive(Clone, Debug)]
 pub struct Partitioner {
     rule: KeylessRecords,
@@ -110,8 +110,8 @@ impl Partitioner {
         partition
     }
 
-    /// Returns a function that says whether the topic's current partition stays current after a given number of further
-    /// bytes, for a record that fits into its last batch.
+    /// Returns a predicate that says whether the partitioner still uses the topic's current sticky partition after a
+    /// given number of further bytes, for a record that fits into that partition's last batch.
     pub(super) fn stays_after(&self, topic: Topic) -> impl Fn(u64) -> bool + use<> {
         let (spread, rule, batch_size) = (self.topics.get(&topic).copied(), self.rule, self.batch_size);
         move |more| {
@@ -122,7 +122,8 @@ impl Partitioner {
         }
     }
 
-    /// Records an append to `to`. `had_to` is true if the application or the key fixed the partition.
+    /// Updates the partitioner after records were appended to partition `to`. `had_to` is true if the application or
+    /// the key fixed the partition.
     pub fn appended(&mut self, to: TopicPartition, had_to: bool, bytes: u64, begins_a_batch: bool) {
         let spread = self.topics.get_mut(&to.topic).filter(|spread| spread.partition == to.partition);
         let Some(spread) = spread else { return };
@@ -132,7 +133,8 @@ impl Partitioner {
         }
     }
 
-    /// Whether the producer may choose any partition: the send names none, and there is no key or keys are ignored.
+    /// Whether the producer may choose any partition for a record: the application has specified none, and there is no
+    /// key or keys are ignored.
     pub fn is_free(&self, to: TopicPartition, key: Option<&[u8]>) -> bool {
         !to.is_known() && (key.is_none() || self.ignores_keys)
     }

@@ -57,7 +57,7 @@ impl InFlightProduce {
         self.batches.iter().filter_map(|(_, batch)| batch.as_ref())
     }
 
-    /// Like [`Self::batches`], but mutable, so that sequence numbers can be changed.
+    /// Returns mutable references to the request's unexpired batches, so that their sequence numbers can be changed.
     pub(super) fn batches_mut(&mut self) -> impl Iterator<Item = &mut ProducerBatch> {
         self.batches.iter_mut().filter_map(|(_, batch)| batch.as_mut())
     }
@@ -370,7 +370,7 @@ impl Producer {
         created.min().map_or(Time::NEVER, |created| created + timeout)
     }
 
-    /// Completes a batch successfully, and reports each send for which this was the last batch.
+    /// Completes a batch successfully, and reports the result of each `send()` call that has no other incomplete batch.
     fn deliver_acked(
         &mut self,
         batch: &ProducerBatch,
@@ -381,7 +381,7 @@ impl Producer {
         self.sends.finish(batch, Ok((base_offset, broker)), env);
     }
 
-    /// Fails a batch, and reports each send for which this was the last batch.
+    /// Fails a batch, and reports the result of each `send()` call that has no other incomplete batch.
     pub(super) fn deliver_failed(&mut self, batch: &ProducerBatch, error: ClientError, env: &mut Env<'_>) {
         self.sends.finish(batch, Err(error), env);
     }

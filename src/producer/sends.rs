@@ -1,4 +1,4 @@
-//! Reports the result of each send to the application, once, when the last of the send's batches completes.
+//! Reports the result of each `send()` call to the application, once, when the last batch with its records completes.
 
 use super::batches::{Part, ProducerBatch};
 use crate::command::{ClientError, Delivery, SendId};
@@ -6,19 +6,19 @@ use crate::ids::{BrokerId, Offset};
 use crate::node::{Effect, Env};
 use std::collections::BTreeMap;
 
-/// The sends that span several batches and are partly complete.
+/// The `send()` calls whose records span several batches, of which only some have completed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sends {
     unfinished: BTreeMap<SendId, Unfinished>,
 }
 
-/// The result so far of a send that still has incomplete batches.
+/// The result so far of a `send()` call that still has incomplete batches.
 #[derive(Clone, Debug)]
 struct Unfinished {
     left: u32,
     base_offset: Option<Offset>,
     error: Option<ClientError>,
-    /// Whether any record of the send is, or may be, in the log.
+    /// Whether any record of the `send()` call is, or may be, in the log.
     may_have_been_appended: bool,
 }
 
@@ -37,7 +37,8 @@ impl Sends {
         }
     }
 
-    /// Records that the later records of `part` move to a new batch. Returns their part in that batch.
+    /// Records that a batch split moves the later records of one `send()` call (`part`) to a new batch. Returns the
+    /// call's `Part` in that batch.
     pub(super) fn divide(&mut self, part: &mut Part) -> Part {
         self.unfinished_of(part).left += 1;
         part.piece.1 += 1;

@@ -36,7 +36,7 @@ use crate::rules::next_epoch::NextEpoch;
 use crate::rules::refused_producer_id::RefusedProducerId;
 use crate::time::Time;
 
-/// Producer id and epoch.
+/// A producer id and its producer epoch.
 pub(super) type Identity = (i64, i16);
 
 /// The producer id, epoch and sequence numbers of an idempotent producer.
@@ -60,7 +60,7 @@ pub(super) struct Sequences {
 /// The producer's progress in obtaining a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ProducerId {
-    /// The producer has no id, and does not request one before this time.
+    /// The producer has no producer id, and does not request one before this time.
     None(Time),
     /// This InitProducerId request is in flight.
     Asked(CallId),
@@ -117,7 +117,8 @@ impl Sequences {
         self.id == ProducerId::Asked(call)
     }
 
-    /// Whether a batch has a sequence number that the producer still tracks. Those of a discarded producer id are not.
+    /// Whether a batch has a sequence number that the producer still tracks. Sequence numbers of a discarded producer
+    /// id are not tracked.
     fn tracks(&self, batch: &ProducerBatch) -> bool {
         let id = |identity: Identity| identity.0;
         batch.identity().is_some_and(|own| {
@@ -341,8 +342,8 @@ impl Producer {
         }
     }
 
-    /// Returns whether the sequence state allows a retry of a batch after `error`, or `None` if the sequence state does
-    /// not decide that. `log_start` is the leader's log start offset, if the response included it.
+    /// Returns whether an idempotent producer's sequence numbers allow it to retry a batch after `error`, or `None` if
+    /// the ordinary retry logic decides. `log_start` is the leader's log start offset, if the response included it.
     pub(super) fn sequence_allows_retry(
         &mut self,
         batch: &ProducerBatch,
@@ -352,7 +353,7 @@ impl Producer {
         let partition = batch.partition;
         let sequences = self.sequences.as_mut()?;
         if !sequences.tracks(batch) {
-            // The producer has reset its id since the batch was sent.
+            // The batch cannot be retried, because the producer has reset its producer id since the batch was sent.
             return Some(false);
         }
         let ClientError::Kafka(error) = error else { return None };
@@ -440,7 +441,8 @@ impl Producer {
         let open: Vec<TopicPartition> = sequences.partitions.iter().filter_map(open).collect();
         sequences.any_unresolved = !open.is_empty();
         for partition in open {
-            // Transactional producers of some releases do not wait for the in-flight batches.
+            // In some releases, a transactional producer handles an expired batch without waiting for the other
+            // in-flight batches.
             let waits = self.transactions.is_none() || self.waits_to_resolve();
             if waits && self.tracked(partition).next().is_some() {
                 continue;
@@ -462,7 +464,8 @@ impl Producer {
         }
     }
 
-    /// Restarts the sequence numbers of the partitions in `restarts` from 0, in a new epoch if the rule says so.
+    /// Restarts the sequence numbers of the partitions in `restarts` from 0, in a new producer epoch if the release
+    /// bumps the epoch (rule `lost-sequence`).
     fn restart(&mut self, env: &mut Env<'_>) {
         let Some(sequences) = &mut self.sequences else { return };
         let restarts = std::mem::take(&mut sequences.restarts);

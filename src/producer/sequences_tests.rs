@@ -1,4 +1,5 @@
-//! Tests of an idempotent producer's sequence numbers and error handling, against brokers that the test plays.
+//! Tests of an idempotent producer's sequence numbers and error handling, against mock brokers whose responses each
+//! test supplies.
 
 use super::tests::{
     ProducerBench, acked, connected_with, failed, producer_among, respond, respond_from, send,

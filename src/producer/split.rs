@@ -16,8 +16,8 @@ use crate::log::producer_state::sequence_after;
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
 
-/// The number of splits after which the sender's stack overflows. The real number depends on the JVM; this is its order
-/// of magnitude with a 1 MB stack.
+/// The number of times that a batch can be split before the sender thread's stack overflows (KAFKA-8350). The real
+/// number depends on the JVM; this is its order of magnitude with a 1 MB stack.
 const MAX_SPLITS: u16 = 10_000;
 
 impl Producer {
@@ -73,7 +73,7 @@ impl Producer {
     }
 }
 
-/// Distributes the records of a batch over new batches of the given shape.
+/// Distributes the records of a batch over new batches with the format, size and compression in `shape`.
 fn fill(records: &RecordSet, shape: Shape) -> Vec<OpenBatch> {
     let mut filled: Vec<OpenBatch> = Vec::new();
     for read in records.entries().iter().flat_map(RecordBatch::records) {

@@ -1,4 +1,4 @@
-//! Tests of a producer against brokers that the test plays.
+//! Tests of a producer against mock brokers, whose responses each test supplies.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, broker, orders};
@@ -16,7 +16,7 @@ pub(super) fn producer(release: &str, settings: &[(&str, &str)]) -> ProducerBenc
     producer_among(release, Era::parse(release).expect("a release"), settings)
 }
 
-/// Like `producer`, but the brokers run the release `brokers`.
+/// Returns a test producer of `release` whose brokers run the release `brokers`.
 pub(super) fn producer_among(release: &str, brokers: Era, settings: &[(&str, &str)]) -> ProducerBench {
     let era = Era::parse(release).expect("a release");
     let given: Vec<_> = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
@@ -29,7 +29,8 @@ pub(super) fn connected(release: &str, settings: &[(&str, &str)]) -> ProducerBen
     connected_with(release, settings, |_| {})
 }
 
-/// Like `connected`, but runs `first` before the first record is sent.
+/// Returns a producer that knows the leaders of `orders`, like `connected`, but calls `first` before the first record
+/// is sent.
 pub(super) fn connected_with(
     release: &str,
     settings: &[(&str, &str)],
@@ -73,7 +74,7 @@ pub(super) fn respond(bench: &mut ProducerBench, sent: &Sent, results: &[Result<
     respond_from(bench, sent, results, None);
 }
 
-/// Like `respond`, but the response includes a log start offset.
+/// Responds to a Produce request like `respond`, and includes a log start offset.
 pub(super) fn respond_from(
     bench: &mut ProducerBench,
     sent: &Sent,
@@ -91,7 +92,7 @@ pub(super) fn respond_from(
     bench.answer(sent, ProduceResponse { partitions });
 }
 
-/// Returns the sends that were acknowledged since the last call, with their base offsets.
+/// Returns the `send()` calls that were acknowledged since this function was last called, with their base offsets.
 pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Acked { send, base_offset, .. } => (send.0, base_offset.map(|offset| offset.0)),
@@ -100,7 +101,8 @@ pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     told.collect()
 }
 
-/// Returns the sends that failed since the last call: the id, the error, and whether the records may be in the log.
+/// Returns the `send()` calls that failed since this function was last called: the id, the error, and whether the
+/// records may be in the log.
 pub(super) fn failed(bench: &mut ProducerBench) -> Vec<(u64, ClientError, bool)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Failed { send, error, may_have_been_appended, .. } => {
@@ -138,7 +140,7 @@ fn a_send_asks_for_metadata_connects_to_the_leader_and_is_acked() {
 
 #[test]
 fn one_request_carries_one_batch_of_each_partition_of_a_broker() {
-    // With one request in flight at a time, the later sends must wait and then share a request.
+    // With one request in flight at a time, the later records must wait and then share a request.
     let mut bench = connected("2.8", &[("max.in.flight.requests.per.connection", "1")]);
     for (number, partition) in [(1, 0), (2, 0), (3, 1), (4, 2)] {
         send(&mut bench, number, partition);
@@ -193,7 +195,7 @@ fn with_one_request_in_flight_a_muted_partition_keeps_its_order() {
     (1..=2).for_each(|number| send(&mut bench, number, 0));
     let first = bench.take(ApiKey::Produce);
     respond(&mut bench, &first, &[Err(KafkaError::NotLeaderOrFollower)]);
-    // The leader has moved: without muting, the second send would go to the new one at once.
+    // The leader has moved. If the partition were not muted, the second record would go to the new leader at once.
     bench.advance(100);
     bench.answer_metadata(&[1, 2], &[(Some(2), 1), (Some(1), 0), (Some(2), 0)]);
     let again = bench.take(ApiKey::Produce);
@@ -332,7 +334,7 @@ fn a_send_waits_for_metadata_until_max_block_ms() {
     let mut bench = producer("2.8", &[("max.block.ms", "500")]);
     send(&mut bench, 1, 0);
     send(&mut bench, 2, 1);
-    // The topic has only one partition, so the partition of the second send does not exist.
+    // The topic has only one partition, so the partition of the second record does not exist.
     bench.answer_metadata(&[1], &[(Some(1), 0)]);
     let sent = bench.take(ApiKey::Produce);
     assert_eq!(partitions(&sent), [0]);
@@ -367,7 +369,8 @@ fn the_wait_before_a_reconnect_doubles_from_0_11_on() {
         bench.advance(10_000);
         bench.connects.len()
     };
-    // Each of two brokers is tried every 50 ms in 0.10.2, and after 40, 80, 160, 320, 640, then 800 ms in 2.8.
+    // The producer tries to connect to each of two brokers every 50 ms in 0.10.2, and after 40, 80, 160, 320, 640, then
+    // 800 ms in 2.8.
     assert_eq!(attempts("0.10.2"), 402);
     assert!((30..40).contains(&attempts("2.8")), "{}", attempts("2.8"));
 }

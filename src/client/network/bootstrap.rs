@@ -66,7 +66,8 @@ impl NetworkClient {
         }
     }
 
-    /// Whether another connection is usable or being opened, so that bootstrap connections are not considered.
+    /// Whether the client has a non-bootstrap connection that is usable or being opened, and therefore ignores its
+    /// bootstrap connections.
     pub(super) fn ignores_bootstrap_connections(&self) -> bool {
         let is_preferred = |connection: &Connection| {
             let is_preparing = connection.is_connecting() || connection.checks_versions();
@@ -96,7 +97,7 @@ impl NetworkClient {
         }
         self.bootstrap.triggers_at = Time::NEVER;
         if self.metadata.due_at() == Time::NEVER {
-            // The client has stopped using its topics, and no longer needs the update.
+            // The client has stopped using its topics, and no longer needs the metadata update.
             return;
         }
         for index in 0..self.connections.len() {

@@ -69,7 +69,8 @@ impl NetworkClient {
             self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
         };
         let all = || (0..self.connections.len()).filter(known);
-        // Lower is better: the number of in-flight requests if connected, otherwise the time of the last attempt.
+        // Ranks the connections, lowest first: by the number of in-flight requests if connected, otherwise by the time
+        // of the last connection attempt.
         let ready = |index: &usize| {
             let connection = &self.connections[*index];
             connection.can_send(max_in_flight).then_some(connection.in_flight.len() as u64)

@@ -166,11 +166,12 @@ struct Quotas<'r, 'a> {
     more_expected: usize,
     /// The number of members that have more than the minimum quota so far.
     more: usize,
-    /// The members below the minimum quota. `at_min` lists those exactly at it that may still get one more.
+    /// The members below the minimum quota of partitions. `at_min` lists those exactly at the quota that may still get
+    /// one more.
     under_min: Vec<&'a str>,
     at_min: VecDeque<&'a str>,
-    /// Whether rack-aware assignment counts the members above the minimum quota, and partitions with a rack mismatch
-    /// count as revoked (KAFKA-15170).
+    /// Whether the assignor has the fixes of KAFKA-15170: rack-aware assignment counts the members above the minimum
+    /// quota, and partitions with a rack mismatch count as revoked.
     fixed_in_3_7_1: bool,
     assigned: Assigned<'a>,
     /// The revoked partitions, each with its previous owner.

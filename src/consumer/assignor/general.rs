@@ -16,13 +16,15 @@ use super::{Assigned, Group, Thrown, remove_first};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// For each partition, the member that claims it from an older generation than its owner, and that generation.
+/// For each partition, the member that claims to have owned it in an older generation than its current owner, and that
+/// generation.
 pub(super) type Previous<'a> = JavaMap<TopicPartition, (&'a str, i32)>;
 
 /// Members sorted by their number of partitions, then by member id (`SubscriptionComparator`).
 type ByLoad<'a> = BTreeSet<(usize, &'a str)>;
 
-/// Computes the general sticky assignment from the `current` claims and the `previous` claims of older generations.
+/// Computes the general sticky assignment from the partitions that members own (`current`) and those that they owned in
+/// older generations (`previous`).
 pub(super) fn assign<'a>(
     group: &Group<'a>,
     racks: &RackInfo<'a>,
@@ -214,8 +216,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         without(sorted, &kept)
     }
 
-    /// Assigns a partition to the least loaded subscriber; with `near`, only to one without a rack mismatch. Returns
-    /// whether there was such a member.
+    /// Assigns a partition to the least loaded subscriber. With `near`, skips subscribers whose rack has no replica of
+    /// the partition. Returns whether a subscriber was found.
     fn assign_one(&mut self, partition: TopicPartition, near: bool) -> Result<bool, Thrown> {
         let fits = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
@@ -373,7 +375,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         if !may_move {
             return Ok(false);
         }
-        // The partition goes to the least loaded subscriber, which need not be the member that justified the move.
+        // The partition moves to the least loaded subscriber, which need not be the member whose low load triggered the
+        // move.
         let takes = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
         };
@@ -421,8 +424,8 @@ fn score(assigned: &Assigned<'_>) -> usize {
     pairs.sum()
 }
 
-/// Returns the partitions of `all` that are not in `assigned`. Both must be sorted in the same way. As in Kafka the
-/// lists are walked side by side, so matching stops at a duplicate in `assigned` or an entry that `all` lacks.
+/// Returns the partitions of `all` that are not in `assigned`. Both must be sorted in the same way. As in Kafka, the
+/// lists are compared in a single pass, so matching stops at a duplicate in `assigned` or an entry that `all` lacks.
 pub(super) fn without(all: &[TopicPartition], assigned: &[TopicPartition]) -> Vec<TopicPartition> {
     let mut next = assigned.iter().peekable();
     let mut left = Vec::new();

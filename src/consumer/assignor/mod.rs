@@ -94,7 +94,7 @@ pub struct AssignorState {
     assigned: Option<Vec<TopicPartition>>,
     /// The generation of the last assignment.
     generation: i32,
-    /// The highest generation that any member has claimed in a rebalance that this member led.
+    /// The highest generation that any member has reported in a rebalance in which this member was the group leader.
     max_generation: i32,
 }
 

@@ -60,7 +60,8 @@ impl<'a> PartitionMovements<'a> {
         }
     }
 
-    /// Returns the partition to move: one of the same topic that moved in the opposite direction, or else `partition`.
+    /// Returns the partition that the sticky assignor should actually move: a partition of the same topic that earlier
+    /// moved in the opposite direction, or else `partition`.
     pub(super) fn actual(
         &self,
         partition: TopicPartition,

@@ -58,7 +58,7 @@ impl<'a> RackInfo<'a> {
         !self.consumer_racks.is_empty()
     }
 
-    /// A member's rack.
+    /// Returns a member's `client.rack`, if rack-aware assignment applies and the member has one.
     pub(super) fn rack(&self, member: &str) -> Option<&'a str> {
         self.consumer_racks.get(member).copied()
     }

@@ -181,7 +181,7 @@ impl<'a> TopicState<'a> {
         self.unassigned.retain(|partition| !partitions.contains(partition));
     }
 
-    /// Assigns each member, in order, a range of the unassigned partitions that `may` allows for it.
+    /// Assigns each member, in order, a range of the unassigned partitions for which the predicate `may` is true.
     fn assign_ranges(&mut self, may: impl Fn(&str, TopicPartition) -> bool, assigned: &mut Assigned<'a>) {
         for index in 0..self.members.len() {
             let member = self.members[index].0;

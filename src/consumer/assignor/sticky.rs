@@ -20,9 +20,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Where a sticky assignor reads the partitions that a member claims to own.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Claims {
-    /// From the assignor's user data (`StickyAssignor`).
+    /// The sticky assignor reads a member's owned partitions from the assignor's user data (`StickyAssignor`).
     UserData,
-    /// From the subscription's owned partitions (`CooperativeStickyAssignor`).
+    /// The sticky assignor reads a member's owned partitions from the subscription field (`CooperativeStickyAssignor`).
     Owned,
 }
 
@@ -33,7 +33,8 @@ pub(super) struct MemberData {
     pub(super) generation: Option<i32>,
 }
 
-/// A sticky assignment, and the partitions in it that change owner. `general.rs` does not compute those.
+/// A sticky assignment, and the partitions in it that change owner. The general algorithm (`general.rs`) does not
+/// compute those partitions.
 pub(super) struct Outcome<'a> {
     pub(super) assigned: Assigned<'a>,
     pub(super) transferring: Option<BTreeMap<TopicPartition, &'a str>>,
@@ -47,7 +48,8 @@ impl Claims {
         }
     }
 
-    /// Returns a member's claims as Kafka sees them after the user data buffer has already been consumed.
+    /// Returns the partitions that a member claims to own, as Kafka decodes them once the user data buffer has already
+    /// been consumed.
     fn of_read_bytes(self, subscription: &Subscription) -> MemberData {
         match self {
             Claims::UserData => MemberData { partitions: Vec::new(), generation: None },
@@ -102,8 +104,8 @@ pub(super) fn assign<'a>(
     Ok(Outcome { assigned, transferring: None })
 }
 
-/// Returns the newest and the second newest claim on each partition (up to 2.8). Up to 2.2 all claims count as current.
-/// `read` lists the members whose user data has already been consumed.
+/// Returns the newest and the second newest ownership claim on each partition (up to 2.8). Up to 2.2 all claims count
+/// as current. `read` lists the members whose user data has already been consumed.
 fn claims_by_generation<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -132,7 +134,7 @@ fn claims_by_generation<'a>(
             }
             let claimants = by_partition.get_mut(partition).expect("the partition was inserted above");
             match data.generation {
-                // A second claim from the same generation is ignored.
+                // If a second member claims to own the partition in the same generation, its claim is ignored.
                 Some(generation) => _ = claimants.entry(generation).or_insert(*member),
                 None => _ = claimants.insert(NO_GENERATION, *member),
             }
@@ -166,7 +168,8 @@ fn owned_partitions<'a>(
     let (mut read, mut all_equal) = (BTreeSet::new(), true);
     for (member, subscription) in group.subscriptions.iter() {
         if topics.is_empty() {
-            // As in Kafka, this also runs for the member after one that subscribes to nothing.
+            // As in Kafka, an empty set of topics counts as not yet initialised, so the next member's subscription
+            // fills it.
             topics.extend(&subscription.topics);
         } else if subscription.topics.len() != topics.len()
             || !subscription.topics.iter().all(|topic| topics.contains(topic))
@@ -210,7 +213,7 @@ fn owned_partitions<'a>(
             continue;
         }
         if generation > *max_generation {
-            // A newer generation invalidates all claims from older generations.
+            // A member with a newer generation invalidates all partition ownership from older generations.
             owners.clear();
             claimed.doubly.clear();
             for older in newest.drain(..) {
@@ -248,7 +251,7 @@ impl<'a> Claimed<'a> {
     }
 }
 
-/// Returns the claims from generations older than `max_generation` (from 3.0 on).
+/// Returns the partition ownership that members claim from generations older than `max_generation` (from 3.0 on).
 fn older_claims<'a>(group: &Group<'a>, claims: Claims, max_generation: i32) -> Previous<'a> {
     let mut previous: Previous<'a> = JavaMap::default();
     for (member, subscription) in group.subscriptions.iter() {
@@ -290,7 +293,8 @@ pub(super) fn user_data(state: &AssignorState, era: &Era) -> Option<Bytes> {
     Some(bytes.freeze())
 }
 
-/// Decodes [`user_data`] of either version. Malformed data counts as a claim on no partitions.
+/// Decodes the sticky assignor's [`user_data`], with or without a generation. Malformed data means that the member owns
+/// no partitions.
 fn read_user_data(data: Option<&Bytes>) -> MemberData {
     let Some(data) = data.filter(|data| !data.is_empty()) else {
         return MemberData { partitions: Vec::new(), generation: None };

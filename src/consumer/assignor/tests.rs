@@ -1,4 +1,4 @@
-//! Tests of the assignors in the cases that stories show. Other tests compare them with Kafka's assignors.
+//! Tests of the assignors in the cases that the scenarios use. Other tests compare the assignors with Kafka's.
 
 use super::*;
 

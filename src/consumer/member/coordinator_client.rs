@@ -38,7 +38,8 @@ impl Consumer {
         }
     }
 
-    /// Sends the queued coordinator requests that can be sent. Returns when to try again if no event arrives.
+    /// Sends the queued coordinator requests whose connection is ready. Returns the time at which the consumer must
+    /// wake up to retry the others.
     pub(in crate::consumer) fn send_waiting(&mut self, env: &mut Env<'_>) -> Time {
         let (mut retry_at, mut looks) = (Time::NEVER, false);
         for (request, about) in std::mem::take(&mut self.member_mut().outbox) {
@@ -104,7 +105,7 @@ impl Consumer {
         self.member_mut().calls.push((call, about));
     }
 
-    /// Records a note for stories when the member sends JoinGroup, or SyncGroup as the leader.
+    /// Emits a diagnostic event (`Note`) when the member sends JoinGroup, or sends SyncGroup as the group leader.
     fn note_request(&mut self, request: &Request, env: &mut Env<'_>) {
         match request {
             Request::JoinGroup(join) => env.note(|| {
@@ -123,7 +124,8 @@ impl Consumer {
         }
     }
 
-    /// Removes a finished request. Returns its purpose, if it was a coordinator request of the member.
+    /// Removes a finished request from those in flight. Returns its purpose, if the member had sent it to the
+    /// coordinator.
     fn end_call(&mut self, call: CallId) -> Option<RequestPurpose> {
         let calls = &mut self.member_mut().calls;
         let index = calls.iter().position(|(known, _)| *known == call)?;

@@ -14,7 +14,8 @@ use crate::messages::join_group::JoinedMember;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The partitions of topics, each with the racks of its replicas if these are watched.
+/// The topic metadata that an assignment depends on: each topic's partitions, with the racks of their replicas if the
+/// consumer tracks racks.
 pub(super) type MetadataSnapshot = BTreeMap<Topic, Vec<BTreeSet<Option<Name>>>>;
 
 impl Membership {
@@ -32,8 +33,8 @@ impl Membership {
         self.group_topics.iter().flatten().copied()
     }
 
-    /// Handles a metadata update. The leader rejoins if the partitions differ from those that it assigned. It compares
-    /// the group's topics, or only its own once it has started to rejoin.
+    /// Handles a metadata update. The group leader rejoins if the partitions differ from those that it assigned. It
+    /// compares all topics of the group, or only its own topics once it has started to rejoin.
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
         let Some(assignment_snapshot) = &self.assignment_snapshot else { return };
         let now = self.snapshot(topics);
@@ -60,7 +61,8 @@ impl Membership {
         }
         let assignment_snapshot = self.snapshot(topics);
         if skip_assignment {
-            // A static leader has returned. Members keep their assignment (KIP-814), and the leader tracks the topics.
+            // The group leader is a static member that has restarted. Members keep their assignment (KIP-814), and the
+            // leader only tracks the topics' metadata.
             (self.assignment_snapshot, self.topics_differ) = (Some(assignment_snapshot), false);
             return Ok(Vec::new());
         }
@@ -114,8 +116,8 @@ impl Membership {
         self.events.push(RebalanceEvent::Assigned(added));
     }
 
-    /// Returns the partitions, and racks if tracked, of the member's and the group's topics. Missing topics are
-    /// omitted.
+    /// Returns the partitions of the member's and the group's topics, with their replica racks if the consumer tracks
+    /// racks. Topics that do not exist are omitted.
     fn snapshot(&self, topics: &PartitionRacks) -> MetadataSnapshot {
         let watches = self.era.rules.moved_racks.are_watched(self.settings.rack.is_some());
         let racks = |racks: &Vec<Option<Name>>| racks.iter().filter(|_| watches).cloned().collect();

@@ -47,7 +47,7 @@ impl Membership {
         if self.era.rules.silent_application.leaves() { self.poll_ends_at } else { Time::NEVER }
     }
 
-    /// Returns when [`Self::background`] must next be called.
+    /// Returns when the heartbeat thread ([`Self::background`]) must run next.
     #[inline]
     pub fn deadline(&self) -> Time {
         let beats = self

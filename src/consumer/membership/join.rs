@@ -73,8 +73,8 @@ impl Membership {
         }
     }
 
-    /// Reports all owned partitions as revoked or lost. `is_late` means that the member can no longer commit them,
-    /// although it still has a generation.
+    /// Reports all owned partitions as revoked or lost. `is_late` means that the member can no longer commit their
+    /// offsets, although it still has a generation.
     pub(super) fn give_up_all(&mut self, is_late: bool) {
         let owned = std::mem::take(&mut self.assigned);
         if owned.is_empty() {
@@ -208,7 +208,7 @@ impl Membership {
         self.needs_join_prepare = true;
     }
 
-    /// Handles a retriable failure to join. Some releases also discard the member id (rule `failed-join`).
+    /// Handles a retriable failure to join the group. Some releases also discard the member id (rule `failed-join`).
     fn fail_to_join(&mut self) {
         if self.era.rules.failed_join.forgets_id() {
             self.reset_generation();

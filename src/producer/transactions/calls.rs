@@ -20,10 +20,11 @@ use std::collections::VecDeque;
 /// The result of a transactional operation.
 pub(super) type Outcome = Result<(), ClientError>;
 
-/// The id of an asynchronous operation that a call has started. Unique within a producer.
+/// The id of an asynchronous operation that a transactional call, such as `commitTransaction()`, has started. Unique
+/// within a producer.
 pub(super) type Operation = u32;
 
-/// A queued action of the application.
+/// A producer call that the application makes once its previous call has returned.
 #[derive(Clone, Debug)]
 enum Action {
     Send(SendId, TopicPartition, Vec<ProducerRecord>),
@@ -31,13 +32,14 @@ enum Action {
     Close,
 }
 
-/// The state of the application's thread: its current call and its queued actions.
+/// The state of the application thread of a transactional producer: its current call and its queued calls.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Calls {
     next: VecDeque<Action>,
     /// The transactional call in which the application is blocked, if any.
     blocked_call: Option<BlockedCall>,
-    /// The last init, commit or abort operation, until a call has returned its result (`pendingTransition`).
+    /// The last init, commit or abort operation, kept until its result has been returned to the application
+    /// (`pendingTransition`).
     open: Option<PendingTransition>,
     operations: Operation,
 }
@@ -56,11 +58,11 @@ struct PendingTransition {
     outcome: Option<Outcome>,
 }
 
-/// Whether a call returns at once or blocks.
+/// Whether a call of the transactional producer API returns at once or blocks.
 enum CallProgress {
-    /// The call returns at once.
+    /// The transactional call returns at once.
     Done,
-    /// The call blocks until this operation completes.
+    /// The transactional call blocks until this operation completes.
     Waits(Operation),
 }
 
@@ -77,8 +79,8 @@ impl Calls {
 }
 
 impl Transactions {
-    /// Completes an operation, and returns its result to the application if a call is waiting for it. Only the first
-    /// result of an operation counts.
+    /// Completes an asynchronous transactional operation, and returns its result to the application if a call is
+    /// waiting for it. Only the first result of an operation counts.
     pub(super) fn finish(&mut self, operation: Operation, outcome: Outcome, env: &mut Env<'_>) {
         let calls = &mut self.calls;
         let known = calls.open.filter(|open| open.operation == operation);
@@ -179,8 +181,8 @@ impl Transactions {
         Ok(CallProgress::Waits(operation))
     }
 
-    /// Queues EndTxn, followed by an epoch bump if one is needed. Returns the operation that the last of them
-    /// completes.
+    /// Queues EndTxn, followed by an epoch bump if one is needed. Returns the id of the operation that completes with
+    /// the last of these requests.
     fn end(&mut self, committed: bool) -> Operation {
         self.add_new_partitions();
         let is_v2 = self.level.is_v2();
@@ -252,7 +254,7 @@ impl Producer {
         }
     }
 
-    /// Whether the application has a queued action and is not blocked in a call.
+    /// Whether the application has a queued producer call and is not blocked in an earlier one.
     pub(super) fn application_can_run(&self) -> bool {
         let Some(transactions) = self.transactions.as_ref().filter(|_| !self.hangs) else { return false };
         let calls = &transactions.calls;
@@ -264,7 +266,7 @@ impl Producer {
             }
     }
 
-    /// Runs the application's queued actions until one of them blocks.
+    /// Runs the application's queued producer calls until one of them blocks.
     pub(super) fn run_application(&mut self, env: &mut Env<'_>) {
         while self.application_can_run() {
             match self.transactions_mut().calls.next.pop_front() {

@@ -40,7 +40,8 @@ pub(super) fn as_thrown(error: KafkaError) -> ClientError {
     }
 }
 
-/// Returns `rule` as the deciding rule for a note, if another value of the rule would have decided differently.
+/// Returns the release-dependent `rule` for a diagnostic event to cite, if another value of the rule would have changed
+/// the result of `decision`.
 pub(super) fn deciding_rule<R: Rule, T: PartialEq>(rule: R, decision: impl Fn(R) -> T) -> Option<Decided> {
     let own = decision(rule);
     R::VALUES.iter().any(|(other, _)| decision(*other) != own).then(|| Decided::by(rule))
@@ -128,7 +129,8 @@ impl Producer {
         }
     }
 
-    /// Fails the transaction, if the rule says so, after a `send()` failed before its records were added to a batch.
+    /// Handles a `send()` that failed before its records were added to a batch. In some releases this fails the
+    /// transaction (rule `refused-send`).
     pub(in crate::producer) fn on_refused_send(&mut self, error: ClientError, env: &mut Env<'_>) {
         let Some(transactions) = &self.transactions else { return };
         let is_open = matches!(transactions.state, State::InTransaction | State::AbortableError);

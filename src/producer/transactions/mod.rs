@@ -118,11 +118,12 @@ struct Partitions {
 /// `transaction.version`, as a client sees it.
 #[derive(Copy, Clone, Default, Debug)]
 struct Level {
-    /// The feature level that the current transaction uses.
+    /// The `transaction.version` feature level that the current transaction uses.
     now: i16,
-    /// The highest feature level that any broker has reported.
+    /// The highest `transaction.version` feature level that any broker has reported.
     reported: i16,
-    /// Whether the producer's release supports the feature. Older producers always behave as with level 0.
+    /// Whether the producer's release supports the `transaction.version` feature. Older producers always behave as with
+    /// level 0.
     is_known: bool,
 }
 
@@ -158,8 +159,8 @@ impl Transactions {
 
     /// Records the `transaction.version` that a newly connected broker reports.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
-        // A broker that has just started may not know the level yet. Kafka detects that by the finalized features
-        // epoch.
+        // A broker that has just started may not know the `transaction.version` level yet. Kafka detects that by the
+        // finalized features epoch.
         if self.level.is_known {
             self.level.reported = self.level.reported.max(transaction_version);
         }
@@ -204,7 +205,8 @@ impl Transactions {
     fn adopt_transaction_version(&mut self, is_first: bool) {
         let was_v2 = self.level.is_v2();
         self.level.now = self.level.reported;
-        // Bump the epoch on an upgrade to level 2, so that late writes of the last transaction cannot join the next.
+        // Bump the epoch on an upgrade to `transaction.version` 2, so that late writes of the last transaction cannot
+        // join the next.
         self.needs_epoch |= !is_first && !was_v2 && self.level.is_v2();
     }
 
@@ -249,7 +251,8 @@ impl Producer {
         }
     }
 
-    /// Adds the partition of a send to the transaction, or queues it for AddPartitionsToTxn.
+    /// Adds the partition of a record that is being sent to the transaction, or queues the partition for
+    /// AddPartitionsToTxn.
     pub(super) fn add_to_transaction(&mut self, partition: TopicPartition) {
         let Some(transactions) = &mut self.transactions else { return };
         let partitions = &mut transactions.partitions;

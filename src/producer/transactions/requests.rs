@@ -56,7 +56,7 @@ pub(super) enum RequestBody {
 #[derive(Clone, Debug)]
 pub(super) struct TxnRequest {
     pub(super) body: RequestBody,
-    /// The application's operation that the response completes, if any.
+    /// The transactional operation, such as a commit, that the response to this request completes, if any.
     pub(super) operation: Option<Operation>,
     /// The back-off to wait for before the request is retried.
     backoff: Option<RetryBackoff>,
@@ -66,9 +66,10 @@ pub(super) struct TxnRequest {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RetryBackoff {
-    /// `retry.backoff.ms`.
+    /// The request is retried after `retry.backoff.ms`.
     Usual,
-    /// At most `SHORT_BACKOFF`, because the coordinator is about to complete the previous transaction.
+    /// The request is retried after at most `SHORT_BACKOFF`, because the coordinator is about to complete the previous
+    /// transaction.
     Short,
 }
 
@@ -104,7 +105,8 @@ impl TxnRequest {
         }
     }
 
-    /// Returns the API version to use, given the newest that both sides support, or `None` if that one is too old.
+    /// Returns the API version to use, given the newest that both sides support, or `None` if that version is too old
+    /// for this request.
     fn version(&self, known: i16, is_v2: bool) -> Option<i16> {
         Some(match self.body {
             RequestBody::Find(CoordinatorType::Transaction, _) => {
@@ -143,7 +145,7 @@ impl Requests {
         self.waiting.push(TxnRequest { backoff: Some(delay), ..job });
     }
 
-    /// Moves the `held` request, if there is one, back into the queue.
+    /// Moves the request that is waiting for a connection or a back-off (`held`), if any, back into the queue.
     pub(super) fn release_held(&mut self) {
         self.waiting.extend(self.held.take());
     }

@@ -163,7 +163,8 @@ impl Producer {
         if is_busy {
             env.note(|| Note::Client(ClientNote::CoordinatorBusy));
         }
-        // The previous transaction is about to complete, so the first partition of the next one uses a short back-off.
+        // The previous transaction is about to complete, so adding the first partition of the next one is retried after
+        // a short back-off.
         let is_first =
             matches!(job.body, RequestBody::AddPartitions(_)) && transactions.partitions.added.is_empty();
         let delay = if is_busy && is_first { RetryBackoff::Short } else { RetryBackoff::Usual };

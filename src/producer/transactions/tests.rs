@@ -1,4 +1,4 @@
-//! Tests of a transactional producer against coordinators that the test plays.
+//! Tests of a transactional producer against mock coordinators, whose responses each test supplies.
 
 use crate::client::testing::{Sent, broker, orders};
 use crate::command::{ClientError, Command, Delivery, TransactionCall, TransactionCommand};
@@ -21,7 +21,7 @@ use crate::producer::tests::{
 };
 
 const ID: (&str, &str) = ("transactional.id", "app");
-/// From 4.0 on a batch waits for 5 ms by default.
+/// Producer settings with `linger.ms=0`, because from 4.0 on a batch waits for 5 ms by default.
 const AT_ONCE: &[(&str, &str)] = &[ID, ("linger.ms", "0")];
 const FENCED: ClientError = ClientError::Kafka(KafkaError::ProducerFenced);
 const STALE: ClientError = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
@@ -156,7 +156,8 @@ fn an_abort_fails_what_was_never_sent() {
 #[test]
 fn a_producer_with_a_stale_epoch_gets_the_errors_measured_on_kafka() {
     let because = ClientError::Because(KafkaError::ProducerFenced);
-    // The errors of a send, a commit, an abort, a begin, and a second send.
+    // Each row has the errors that the release throws from `send()`, a commit, an abort, a begin, and a second
+    // `send()`.
     for (release, expected) in [
         ("0.11.0", [FENCED, because, because, because, because]),
         ("2.4", [FENCED, FENCED, FENCED, FENCED, because]),
