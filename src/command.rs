@@ -474,7 +474,7 @@ impl Delivery {
 pub struct OperatorError {
     /// Kafka's error code.
     pub error: KafkaError,
-    /// The error message.
+    /// The error message. In a response from the KRaft controller it is part of the hash of a run.
     pub message: String,
 }
 

@@ -90,10 +90,7 @@ impl RaftClient {
         let timed_out =
             |what: &str| refuse(KafkaError::RequestTimedOut, format!("Request timed out waiting for {what}"));
         if !matches!(self.role, Role::Leader(_)) {
-            return refuse(
-                KafkaError::NotLeaderOrFollower,
-                "This server is not the leader of the metadata quorum.",
-            );
+            return refuse(KafkaError::NotLeaderOrFollower, "This server does not lead the metadata quorum.");
         }
         if self.voter_change.is_some() {
             return timed_out("leader to handle previous voter change request");
@@ -258,10 +255,8 @@ impl RaftClient {
     /// Fails the pending voter change after this node has lost the leadership. The next leader may still commit it.
     pub(super) fn fail_voter_change(&mut self, env: &mut Env<'_>) {
         if let Some(VoterChange { reply_to, adds, .. }) = self.voter_change.take() {
-            let refused = refuse(
-                KafkaError::NotLeaderOrFollower,
-                "This server is no longer the leader of the metadata quorum.",
-            );
+            let refused =
+                refuse(KafkaError::NotLeaderOrFollower, "This server leads the metadata quorum no more.");
             env.reply(reply_to, answer(adds, refused));
         }
     }

@@ -100,7 +100,7 @@ fn a_wiped_disk_is_empty_and_its_open_files_fail() {
 }
 
 #[test]
-#[should_panic(expected = "opened in an earlier life")]
+#[should_panic(expected = "opened by an earlier incarnation")]
 fn a_file_does_not_stay_open_over_a_restart() {
     let mut disk = disk();
     let file = disk.open("/kafka-logs/a", true).expect("no fault");
