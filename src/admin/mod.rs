@@ -199,7 +199,7 @@ impl Tool {
 }
 
 impl Operator {
-    /// Offsets the periodic ping of the operator's ZooKeeper session by `phase`, so that sessions do not all ping at
+    /// Shifts the periodic ping of the operator's ZooKeeper session by `phase`, so that sessions do not all ping at
     /// the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);

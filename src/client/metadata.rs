@@ -138,7 +138,7 @@ impl Metadata {
         self.awaits_topics = awaits;
     }
 
-    /// Offsets the periodic metadata refresh, so that clients do not all refresh at the same time. The current
+    /// Shifts the periodic metadata refresh, so that clients do not all refresh at the same time. The current
     /// metadata, or else the first response, expires earlier by `phase`.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let age = phase(Periodic::Metadata, self.max_age);

@@ -117,7 +117,7 @@ pub fn metadata(brokers: &[i32], leaders: &[(Option<i32>, i32)]) -> MetadataResp
     }
 }
 
-/// A partition of `orders`.
+/// Returns a partition of the test topic `orders`.
 pub fn orders(partition: i32) -> TopicPartition {
     TopicPartition::new("orders", partition)
 }

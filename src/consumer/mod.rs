@@ -139,7 +139,7 @@ impl Consumer {
         }
     }
 
-    /// Offsets the consumer's periodic timers by `phase`, so that clients do not all act at the same time: the metadata
+    /// Shifts the consumer's periodic timers by `phase`, so that clients do not all act at the same time: the metadata
     /// refresh, and once it subscribes also its heartbeats and auto-commits.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);

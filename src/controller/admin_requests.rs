@@ -27,11 +27,11 @@ use crate::messages::{Request, Response};
 /// The next step in handling an admin request.
 #[derive(Clone, Debug)]
 pub(super) enum AdminStep {
-    /// Start to handle the request.
+    /// Start to handle the admin request.
     Begin(Request),
     /// Check the result of the election for these partitions. Holds the first earlier error, if there was one.
     Elected(Vec<TopicPartition>, Option<OperatorError>),
-    /// Send the response.
+    /// Send the response to the admin request.
     Answer(Response),
 }
 
@@ -104,7 +104,7 @@ impl KafkaController {
                 Some(moving) => {
                     let mut origin = moving.replicas.clone();
                     origin.retain(|replica| !moving.adding.contains(replica));
-                    // Remove the cancelled target from the znode first, so that no later controller resumes it
+                    // Remove the cancelled reassignment from its znode first, so that no later controller resumes it
                     // (`processApiPartitionReassignment`).
                     steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
                     steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, origin)));

@@ -27,13 +27,14 @@ use crate::zookeeper::znode::{PartitionState, ZnodeData, state_path};
 /// The next step in handling an AlterPartition request.
 #[derive(Clone, Debug)]
 pub(super) enum AlterPartitionStep {
-    /// Validate the request and write the accepted changes.
+    /// Validate the AlterPartition request, and write the accepted ISR changes to ZooKeeper.
     Begin(AlterPartitionRequest),
-    /// Handle the results of writing the accepted changes.
+    /// Handle the results of writing the accepted ISR changes to ZooKeeper.
     Written(Answers, Vec<IsrChange>, BrokerId),
-    /// Handle the states read back for the written partitions and for those with a version mismatch.
+    /// Handle the partition states that were read back from ZooKeeper, for the written partitions and for those with a
+    /// znode version mismatch.
     StatesRead(Answers, Vec<TopicPartition>, BrokerId, Vec<IsrChange>),
-    /// Send the response.
+    /// Send the AlterPartition response.
     Answer(Answers),
 }
 
@@ -200,8 +201,8 @@ impl KafkaController {
         self.submit(reads, Step::AlterPartition(then), w);
     }
 
-    /// Returns the result for a change that hit a version mismatch: success if ZooKeeper already has the proposed
-    /// state.
+    /// Returns the result of an ISR change that hit a znode version mismatch: success if ZooKeeper already has the
+    /// proposed state.
     fn result_after_version_mismatch(
         &self,
         change: &IsrChange,

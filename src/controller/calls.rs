@@ -33,22 +33,23 @@ impl Submit for Session {
     }
 }
 
-/// The resources that the controller borrows for one step.
+/// The resources that the controller borrows while it handles one input: its ZooKeeper client and the node's
+/// environment.
 pub(super) struct Work<'a, 'e> {
     /// The ZooKeeper client.
     pub zk: &'a mut dyn Submit,
-    /// The node's environment: time, effects and notes.
+    /// The node's access to the simulation: the current time, its outgoing effects, and diagnostic events.
     pub env: &'a mut Env<'e>,
 }
 
-/// How the operations of one submission are grouped.
+/// How the ZooKeeper operations that the controller submits together are grouped.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Form {
-    /// Independent operations.
+    /// The ZooKeeper operations succeed or fail independently.
     OneByOne,
-    /// A multi with the controller epoch check and one write. Only the write's result is returned.
+    /// A ZooKeeper multi with the controller epoch check and one write. Only the write's result is returned.
     Guarded,
-    /// An atomic multi, all of whose results are returned.
+    /// An atomic ZooKeeper multi, all of whose results are returned.
     Together,
 }
 
@@ -57,43 +58,44 @@ struct Submission {
     form: Form,
     ops: Vec<Op>,
     ticket: Ticket,
-    /// The indexes of the operations that `ticket` covers. A subset, if only some were retried in a new session.
+    /// The indexes of the ZooKeeper operations that the request `ticket` covers. A subset, if only some were retried in
+    /// a new session.
     asked: Vec<usize>,
     results: Vec<Option<Result<OpResult, ZkError>>>,
 }
 
-/// The ZooKeeper operations that the running event waits for, and the step that handles their results.
+/// The ZooKeeper operations that the running controller event waits for, and the step that handles their results.
 #[derive(Clone, Debug)]
 pub(super) struct PendingCall {
     submissions: Vec<Submission>,
     then: Step,
 }
 
-/// The status of the ZooKeeper operations that the running event waits for.
+/// The status of the ZooKeeper operations that the running controller event waits for.
 #[derive(Clone, Debug)]
 pub(super) enum Answers {
-    /// Some results have not arrived yet.
+    /// Some results have not arrived from ZooKeeper yet.
     Open,
     /// The session expired before all operations completed.
     Expired,
     /// The version of `/controller_epoch` has changed, so another controller has been elected.
     Moved,
-    /// All operations completed. Holds the step to run next, and one result per operation.
+    /// All ZooKeeper operations completed. Holds the controller's next step, and one result per operation.
     All(Box<Step>, Outcome),
 }
 
 impl PendingCall {
-    /// Submits operations that succeed or fail independently.
+    /// Submits ZooKeeper operations that succeed or fail independently.
     pub fn one_by_one(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         PendingCall { submissions: vec![Submission::new(Form::OneByOne, ops, w)], then }
     }
 
-    /// Submits operations as one atomic multi.
+    /// Submits ZooKeeper operations as one atomic multi.
     pub fn together(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         PendingCall { submissions: vec![Submission::new(Form::Together, ops, w)], then }
     }
 
-    /// Submits writes, each in a multi with the epoch check `guard` if there is one.
+    /// Submits ZooKeeper writes, each in a multi with the controller epoch check `guard` if there is one.
     pub fn writes(ops: Vec<Op>, guard: Option<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         let Some(guard) = guard else {
             return PendingCall::one_by_one(ops, then, w);
@@ -103,12 +105,12 @@ impl PendingCall {
         PendingCall { submissions, then }
     }
 
-    /// Returns the step that was to handle the results.
+    /// Returns the controller step that is waiting for the results of these ZooKeeper operations.
     pub fn then(self) -> Step {
         self.then
     }
 
-    /// Stores the results of a submission. Results for the submissions of aborted events are ignored.
+    /// Stores the results of submitted ZooKeeper operations. Results for aborted controller events are ignored.
     pub fn answer(&mut self, ticket: Ticket, outcome: Outcome) {
         let Some(submission) = self.submissions.iter_mut().find(|submission| submission.ticket == ticket)
         else {
@@ -120,7 +122,7 @@ impl PendingCall {
         }
     }
 
-    /// Returns the status of the operations, with their results if all have completed.
+    /// Returns the status of the pending ZooKeeper operations, with their results if all have completed.
     pub fn answers(&self) -> Answers {
         // ZooKeeper responds in order, so a search from the end finds a missing result immediately.
         let results = || self.submissions.iter().rev().flat_map(|submission| submission.results.iter().rev());

@@ -24,15 +24,16 @@ const BACK_OFF: Micros = Micros::from_millis(100);
 
 #[derive(Clone, Debug)]
 enum Link {
-    /// Not connected, and nothing to send.
+    /// The controller is not connected to the broker, and has nothing to send to it.
     Closed,
-    /// Connecting, with the time at which the attempt times out.
+    /// The controller is connecting to the broker. Holds the time at which the attempt times out.
     Opening(Time),
-    /// Connected to a broker of this era, with nothing in flight.
+    /// The controller is connected to a broker of this Kafka release, and has no request in flight.
     Ready(Era),
-    /// Connected, with the request at the head of the queue in flight, and the time at which it times out.
+    /// The controller is connected, and the first queued request is in flight. Holds the time at which the request
+    /// times out.
     Waiting(Era, CallId, Time),
-    /// Backing off until this time.
+    /// The controller waits until this time before it reconnects to the broker.
     BackingOff(Time),
 }
 

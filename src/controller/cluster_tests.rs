@@ -158,7 +158,7 @@ fn one_of_three_is_elected_and_a_dead_leader_is_replaced() {
         bench.advance(Micros::from_millis(10_000));
         assert_eq!(state(&bench, "t-0"), "3 e1 [3] c1 v1", "{era}");
         assert_eq!(state(&bench, "t-1"), "3 e1 [3] c1 v1", "{era}");
-        // Broker 2 returns with a new session and becomes a follower.
+        // Broker 2 returns with a new session, and does not become the controller again.
         bench.cut.clear();
         bench.advance(Micros::from_millis(30_000));
         assert_eq!(bench.zookeeper.children(znode::BROKER_IDS), ["1", "2", "3"], "{era}");
@@ -188,7 +188,8 @@ fn a_controller_whose_session_expires_is_replaced_and_resigns() {
 
 #[test]
 fn controller_and_leader_die_together() {
-    // Results observed on real clusters: (release, the partition that broker 1 led, the partition that it followed).
+    // Each row has a release and two states observed on real clusters: of the partition that broker 1 led, and of the
+    // partition that it followed.
     for (era, led, followed) in [
         ("0.10.2", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),
         ("1.1", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),

@@ -30,7 +30,7 @@ pub(super) enum ShutdownStep {
     Begin(ControlledShutdownRequest),
     /// Send the broker StopReplica for these partitions.
     StopReplicas(BrokerId, Vec<TopicPartition>),
-    /// Send the response.
+    /// Send the ControlledShutdown response.
     Answer(BrokerId),
 }
 

@@ -18,15 +18,16 @@ use crate::rules::Rules;
 /// The leader election strategy (`PartitionLeaderElectionStrategy`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Strategy {
-    /// The leader is offline, or the partition has never had one.
+    /// Elect a leader because the current leader is offline, or the partition has never had one.
     Offline,
-    /// Like `Offline`, but an admin client has requested an unclean election (KIP-460).
+    /// Elect a leader for an offline partition, from outside the ISR if necessary, because an admin client has
+    /// requested an unclean election (KIP-460).
     Unclean,
     /// A reassignment needs a leader from the target replicas.
     Reassignment,
     /// Move the leadership back to the preferred (first assigned) replica.
     Preferred,
-    /// The leader's broker is in controlled shutdown.
+    /// Elect another leader because the current leader's broker is in controlled shutdown.
     ControlledShutdown,
 }
 
@@ -70,7 +71,7 @@ pub(super) enum Elected {
 }
 
 impl Strategy {
-    /// Returns the reason that notes give for a leadership change with this strategy.
+    /// Returns the reason to report in diagnostic events for a leadership change with this election strategy.
     pub fn reason(self) -> LeadershipReason {
         match self {
             Strategy::Offline => LeadershipReason::Offline,
@@ -129,7 +130,8 @@ fn offline(on: &ElectionInput<'_>, rules: &Rules) -> Elected {
         .filter(|member| on.online.contains(member) || planted.elects_the_dead())
         .collect();
     let is_online = |replica: &&BrokerId| on.online.contains(replica);
-    // The search goes through the assignment, so an ISR member that is no longer assigned is never elected.
+    // The leader is searched for among the assigned replicas, so an ISR member that is no longer assigned is never
+    // elected.
     if let Some(leader) = on
         .assignment
         .iter()

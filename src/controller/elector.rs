@@ -36,19 +36,19 @@ pub(super) enum ElectorStep {
     Registered,
     /// Creating `/controller` failed. Check which broker holds it.
     RegistrationFailed,
-    /// Increment the epoch that was read after this broker created `/controller` (up to 2.0).
+    /// Increment the controller epoch that was read after this broker created `/controller` (up to 2.0).
     EpochReadByHolder,
     /// Handle the result of incrementing `/controller_epoch` (up to 2.0).
     EpochRaised(ControllerEpoch),
-    /// Handle the epoch that was read before creating `/controller` (from 2.1).
+    /// Handle the controller epoch that was read before creating `/controller` (from 2.1).
     EpochReadByCandidate,
     /// Read `/controller_epoch` again, after an attempt to create it.
     EpochCreated,
     /// Handle the result of the multi that creates `/controller` and increments the epoch.
     Elected(ControllerEpoch),
-    /// The multi failed. Check whether an earlier attempt of this broker succeeded.
+    /// The multi that creates `/controller` failed. Check whether an earlier attempt of this broker succeeded.
     ElectionFailed(ControllerEpoch),
-    /// Resign, because the ZooKeeper session has expired.
+    /// Resign as controller, because the ZooKeeper session has expired.
     Expire,
 }
 
@@ -124,7 +124,7 @@ impl KafkaController {
                     self.submit(create, Step::Elector(ElectorStep::EpochCreated), w);
                 }
             },
-            // The znode exists now, whether this broker or another one created it.
+            // `/controller_epoch` exists now, whether this broker or another one created it.
             ElectorStep::EpochCreated => self.read_epoch(ElectorStep::EpochReadByCandidate, w),
             ElectorStep::Elected(epoch) => match outcome.get(1) {
                 Some(Ok(OpResult::Set(stat))) => self.win(epoch, stat.version, w),

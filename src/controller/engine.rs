@@ -216,7 +216,8 @@ impl KafkaController {
         }
     }
 
-    /// Schedules steps to run next, in this order, before the steps that are already waiting.
+    /// Schedules steps of the running controller event to run next, in this order, before the steps that are already
+    /// waiting.
     pub(super) fn next(&mut self, steps: Vec<Step>) {
         self.steps.extend(steps.into_iter().rev());
     }
@@ -230,7 +231,8 @@ impl KafkaController {
         }
     }
 
-    /// Like `submit`, but adds the controller epoch check to each write in releases that have it.
+    /// Submits writes to ZooKeeper like `submit`, and adds the controller epoch check to each write in releases that
+    /// have it.
     pub(super) fn write(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
         if ops.is_empty() {
             self.steps.push(then);
@@ -241,7 +243,7 @@ impl KafkaController {
         }
     }
 
-    /// Aborts the running event. If the event is for a request, responds with an error.
+    /// Aborts the running controller event. If the event is for a request, responds with an error.
     pub(super) fn abandon_event(&mut self, env: &mut Env<'_>) {
         let interrupted = self.pending_call.take();
         self.steps.clear();
@@ -251,7 +253,7 @@ impl KafkaController {
                 controlled_shutdown::refuse_moved(reply_to, env)
             }
             Some(PendingResponse::AlterPartition(reply_to)) => match interrupted.map(PendingCall::then) {
-                // The session has expired, so each pending write fails separately.
+                // The ZooKeeper session has expired, so each pending ISR write fails with its own error.
                 Some(Step::AlterPartition(AlterPartitionStep::Written(answers, ..))) => {
                     alter_partition::respond_to_interrupted_writes(reply_to, answers, env);
                 }

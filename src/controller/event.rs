@@ -27,7 +27,7 @@ pub(super) enum Event {
     BrokerChange,
     /// `/brokers/topics` changed.
     TopicChange,
-    /// A topic's assignment changed.
+    /// A topic's replica assignment changed in ZooKeeper.
     PartitionModifications(Topic),
     /// `/admin/delete_topics` changed.
     TopicDeletion,

@@ -40,7 +40,7 @@ const FIRST_REBALANCE: Micros = Micros::from_millis(5_000);
 pub(super) enum FailoverStep {
     /// Set the watches on the admin and notification znodes.
     Watch,
-    /// Delete the old notifications.
+    /// Delete the notification znodes that were left for the previous controller.
     Watched,
     /// List the registered brokers.
     ListBrokers,

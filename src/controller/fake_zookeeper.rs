@@ -43,9 +43,9 @@ impl FakeZooKeeper {
     /// Creates or replaces a znode, as a client other than the controller would.
     pub fn put(&mut self, path: &str, data: ZnodeData) {
         if self.nodes.contains_key(path) {
-            self.set(path, data, None).expect("it is there");
+            self.set(path, data, None).expect("the znode exists");
         } else {
-            self.create(path, data, None).expect("it is not there");
+            self.create(path, data, None).expect("the znode does not exist yet");
         }
     }
 
@@ -54,7 +54,7 @@ impl FakeZooKeeper {
     }
 
     pub fn remove(&mut self, path: &str) {
-        self.delete(path, None).expect("it is there");
+        self.delete(path, None).expect("the znode exists");
     }
 
     /// Expires the session: removes its ephemeral znodes and watches, and fails its pending operations.

@@ -114,11 +114,11 @@ pub struct KafkaController {
 
     /// The events that have not started yet.
     queue: VecDeque<Event>,
-    /// The remaining steps of the running event, as a stack: the last element runs next.
+    /// The remaining steps of the running controller event, as a stack: the last element runs next.
     steps: Vec<Step>,
     /// The ZooKeeper operations that the running event is waiting for.
     pending_call: Option<PendingCall>,
-    /// The request of the running event, until its response is sent.
+    /// The request that caused the running controller event, until its response is sent.
     pending_response: Option<PendingResponse>,
 }
 
@@ -141,7 +141,7 @@ struct Settings {
     request_timeout: Micros,
 }
 
-/// A request that the running event must still respond to.
+/// A request that the running controller event must still respond to.
 #[derive(Copy, Clone, Debug)]
 enum PendingResponse {
     ControlledShutdown(ReplyTo),
@@ -169,14 +169,15 @@ enum Step {
     SendRequests,
     /// Send UpdateMetadata to every registered broker.
     SendMetadata(MetadataScope),
-    /// Do nothing. Follows writes whose results are not needed.
+    /// A controller step that does nothing. It follows ZooKeeper writes whose results are not needed.
     Done,
 }
 
 impl KafkaController {
     /// Creates a controller that has not run for election yet. Its requests use `CallId::new(part, _)`.
     pub fn new(config: &BrokerConfig, era: &Era, node: NodeId, part: u8) -> KafkaController {
-        // The controller reaches its own broker like any other, at the address in `/brokers/ids`.
+        // The node id is not needed: the controller reaches its own broker like any other, at the address in
+        // `/brokers/ids`.
         let _ = node;
         let settings = Settings {
             unclean_leader_election: config.topic_defaults.unclean_leader_election,
@@ -290,12 +291,12 @@ impl KafkaController {
         }
     }
 
-    /// Handles expired timers.
+    /// Handles the controller's expired timers.
     pub fn on_wake(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.on_timers(session, env);
     }
 
-    /// Moves the next leader imbalance check to the point in its period that `phase` selects.
+    /// Shifts the periodic leader imbalance check by `phase`, so that periodic tasks do not all run at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let period = self.settings.imbalance_check_interval;
         if let Some(at) = &mut self.rebalance_at {

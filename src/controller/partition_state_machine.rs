@@ -58,7 +58,7 @@ pub(super) enum PartitionStep {
     TriggerOnline(Option<Topic>),
     /// Choose the first leader and ISR of these new partitions.
     Initialize(Vec<TopicPartition>),
-    /// Create the znodes of this level, whose parents have been created.
+    /// Create the next level of znodes for new partitions, now that their parent znodes exist.
     ParentsCreated(Vec<LeaderAndIsrUpdate>, StateZnodes),
     /// Handle the results of creating the state znodes.
     Created(Vec<LeaderAndIsrUpdate>),
@@ -136,7 +136,7 @@ impl KafkaController {
         self.next(steps);
     }
 
-    /// Sets a partition's state in memory, and emits a note if it changed.
+    /// Sets a partition's state in memory, and emits a diagnostic event if the state changed.
     pub(super) fn set_partition_state(
         &mut self,
         partition: TopicPartition,
@@ -159,7 +159,7 @@ impl KafkaController {
         calls::get(znode::state_path(partition), watch)
     }
 
-    // From OfflinePartition or OnlinePartition to OnlinePartition.
+    // The state change from OfflinePartition or OnlinePartition to OnlinePartition, which is a leader election.
 
     fn states_read(
         &mut self,
@@ -201,12 +201,12 @@ impl KafkaController {
                 if state.controller_epoch > self.context.epoch
                     && !self.era.rules.planted.writes_unguarded() =>
             {
-                Err("another controller has written its state")
+                Err("another controller has written the partition's state")
             }
             Some((ZnodeData::PartitionState(state), stat)) => {
                 Ok(Leadership { state: state.clone(), version: stat.version })
             }
-            _ => Err("its state znode does not exist"),
+            _ => Err("the partition's state znode does not exist"),
         }
     }
 
@@ -329,7 +329,7 @@ impl KafkaController {
         }
     }
 
-    /// Caches a partition state that was written to ZooKeeper, and emits a note.
+    /// Caches a partition state that was written to ZooKeeper, and emits a diagnostic event.
     pub(super) fn leadership_written(
         &mut self,
         decision: &LeaderAndIsrUpdate,
@@ -364,7 +364,7 @@ impl KafkaController {
         w.env.note(|| Note::Controller(ControllerNote::NotElected { partition, reason }));
     }
 
-    /// Emits a note that a ZooKeeper write failed.
+    /// Emits a diagnostic event for a failed ZooKeeper write.
     pub(super) fn write_refused(&self, path: &str, error: ZkError, w: &mut Work<'_, '_>) {
         let path = path.to_owned();
         w.env.note(|| Note::Controller(ControllerNote::WriteRefused { path, error }));
@@ -405,7 +405,8 @@ mod tests {
             .iter()
             .map(|from| all.iter().map(|to| if to.may_follow(*from) { 'x' } else { '.' }).collect())
             .collect();
-        // from (rows) to (columns): non-existent, new, online, offline
+        // The valid partition state changes. Each string is a source state and each character a target state, in the
+        // order non-existent, new, online, offline.
         assert_eq!(table, [".x..", "..xx", "..xx", "x.xx"]);
     }
 }

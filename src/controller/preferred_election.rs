@@ -27,13 +27,13 @@ use std::collections::BTreeMap;
 pub(super) enum PreferredStep {
     /// Read `/admin/preferred_replica_election`, with a watch.
     Load,
-    /// Run the elections for the partitions that the znode lists.
+    /// Run preferred leader elections for the partitions that `/admin/preferred_replica_election` lists.
     Read,
     /// Delete `/admin/preferred_replica_election`.
     Finish,
-    /// Set the watch for the next request.
+    /// Watch `/admin/preferred_replica_election` again, for the next election request.
     WatchAgain,
-    /// Queue another election if the znode has already been created again.
+    /// Queue another preferred leader election if `/admin/preferred_replica_election` has already been created again.
     Watched,
     /// Check for leader imbalance.
     Rebalance,

@@ -39,19 +39,21 @@ pub(super) enum ReassignmentStep {
     Resume,
     /// Read `/admin/reassign_partitions`, with a watch.
     Load,
-    /// Start the reassignments that the znode lists. If true, also resume those recorded in the topics' znodes.
+    /// Start the reassignments that `/admin/reassign_partitions` lists. If the flag is true, also resume those recorded
+    /// in the topics' znodes.
     Read(bool),
     /// Start to reassign this partition to these replicas (`onPartitionReassignment`).
     Begin(TopicPartition, Vec<BrokerId>),
     /// Write the combined old and new replicas to the topic's znode, if that changes the znode.
     Record(ActiveReassignment),
-    /// Handle the result of writing the combined replicas.
+    /// Handle the result of writing the old and new replicas of a reassignment to the topic's znode.
     Recorded(ActiveReassignment),
     /// Read the partition state, to check whether the target replicas are in the ISR.
     Check(ActiveReassignment),
-    /// Complete the reassignment if the target replicas are in the ISR, or else go on to phase A.
+    /// Complete the reassignment if the target replicas are in the ISR, or else start the new replicas and wait for
+    /// them (phase A).
     Checked(ActiveReassignment),
-    /// Phase A: bump the leader epoch and start the new replicas.
+    /// Phase A of a reassignment: bump the leader epoch and start the new replicas.
     Wait(ActiveReassignment),
     /// Read the partition state in order to bump its leader epoch.
     RaiseEpoch(TopicPartition, ReplicaAssignment, Told),
@@ -59,7 +61,7 @@ pub(super) enum ReassignmentStep {
     EpochRead(TopicPartition, ReplicaAssignment, Told),
     /// Handle the result of writing the next leader epoch.
     EpochRaised(LeaderAndIsrUpdate, ReplicaAssignment, Told),
-    /// Make the target the in-memory assignment, and elect a leader from it if necessary.
+    /// Make the reassignment's target replicas the in-memory assignment, and elect a leader from them if necessary.
     MoveLeader(ActiveReassignment),
     /// Write the target replicas to the topic's znode.
     WriteTarget(ActiveReassignment),
@@ -73,7 +75,8 @@ pub(super) enum ReassignmentStep {
     WatchAgain,
     /// Queue another reassignment event if the znode has already been created again.
     Watched,
-    /// Marks the end of this partition's steps. Aborting the reassignment discards the steps up to this marker.
+    /// Marks the end of the steps for this partition's reassignment. Aborting the reassignment discards the steps up to
+    /// this marker.
     End(TopicPartition),
     /// Read the partition state, to check whether the reassignment can complete.
     MaybeComplete(TopicPartition),
@@ -207,7 +210,7 @@ impl KafkaController {
         ]);
     }
 
-    // Phase U: write the combined assignment.
+    // Phase U of a reassignment: write the combined old and new replicas to ZooKeeper.
 
     fn record(&mut self, moving: ActiveReassignment, w: &mut Work<'_, '_>) {
         let changes = moving.before != moving.moving;
@@ -228,7 +231,7 @@ impl KafkaController {
         moving.recorded = true;
         let partition = moving.partition;
         self.context.assignments.insert(partition, moving.moving.clone());
-        // If this target replaces an earlier one, stop the replicas that only the earlier target needed.
+        // If this reassignment replaces an earlier one, stop the replicas that only the earlier one needed.
         let unneeded = moving.before.replicas.iter().copied();
         let unneeded = unneeded.filter(|replica| !moving.moving.replicas.contains(replica));
         let mut steps = stop_replicas(partition, unneeded.collect());
@@ -241,7 +244,7 @@ impl KafkaController {
         self.next(steps);
     }
 
-    // Phase A: wait for the new replicas to join the ISR.
+    // Phase A of a reassignment: wait for the new replicas to join the ISR.
 
     fn is_in_sync(&self, target: &[BrokerId], read: &Result<OpResult, ZkError>) -> bool {
         self.era.rules.planted.completes_reassignments_at_once() || in_sync(target, read)

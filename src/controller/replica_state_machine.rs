@@ -50,7 +50,7 @@ pub(super) enum ReplicaStep {
     LeaveIsr(BrokerId, Vec<TopicPartition>),
     /// Handle the partition states that were read for the ISR removal.
     StatesRead(BrokerId, Vec<TopicPartition>),
-    /// Write the new ISRs. The flag marks the removals for which the topic's configuration was read.
+    /// Write the new ISRs to ZooKeeper. The flag marks the partitions whose topic configuration had to be read first.
     SettingsRead(BrokerId, Vec<(LeaderAndIsrUpdate, bool)>),
     /// Handle the results of writing the new ISRs.
     Written(BrokerId, Vec<LeaderAndIsrUpdate>),
@@ -150,7 +150,7 @@ impl KafkaController {
         }
     }
 
-    // The change to OfflineReplica.
+    // The replica state change to OfflineReplica, which removes the replica from the ISR.
 
     fn go_offline(&mut self, broker: BrokerId, partitions: Vec<TopicPartition>, w: &mut Work<'_, '_>) {
         for partition in &partitions {
@@ -303,7 +303,8 @@ mod tests {
             .iter()
             .map(|from| all.iter().map(|to| if to.may_follow(*from) { 'x' } else { '.' }).collect())
             .collect();
-        // from (rows) to (columns): non-existent, new, online, offline, deletion started, successful, ineligible
+        // The valid replica state changes. Each string is a source state and each character a target state, in the
+        // order non-existent, new, online, offline, deletion started, deletion successful, deletion ineligible.
         assert_eq!(table, [".x.....", "..xx...", "..xx...", "..xxx.x", ".....xx", "x......", "..xx..."]);
     }
 }

@@ -38,11 +38,11 @@ pub(super) struct RequestBatch {
 /// The partitions to include in an UpdateMetadata request.
 #[derive(Clone, Debug)]
 pub(super) enum MetadataScope {
-    /// No particular partition: only the list of live brokers has changed.
+    /// UpdateMetadata includes no particular partition, because only the list of live brokers has changed.
     BrokersOnly,
-    /// Every partition that has a leader.
+    /// UpdateMetadata includes every partition that has a leader.
     AllPartitions,
-    /// Only these partitions.
+    /// UpdateMetadata includes only these partitions.
     Partitions(Vec<TopicPartition>),
 }
 
@@ -135,7 +135,7 @@ impl RequestBatch {
         }
     }
 
-    /// Discards the batched requests, when their event is aborted.
+    /// Discards the batched control requests, when their controller event is aborted.
     pub fn clear(&mut self) {
         *self = RequestBatch::default();
     }

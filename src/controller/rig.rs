@@ -26,7 +26,7 @@ pub(super) struct Rig {
     pub zk: FakeZooKeeper,
     pub era: Era,
     pub now: Time,
-    /// The controller's notes, formatted as one line each.
+    /// The controller's diagnostic events, formatted as one line each.
     pub notes: Vec<String>,
     /// The control requests that were sent, each with its destination.
     pub sent: Vec<(BrokerId, CallId, Request)>,
@@ -160,16 +160,20 @@ impl Rig {
         true
     }
 
-    /// Runs until there is nothing left to execute or deliver.
+    /// Runs the controller until it has no effect left to execute and ZooKeeper has nothing left to deliver.
     pub fn settle(&mut self) {
         let mut steps = 0;
         while self.step() {
             steps += 1;
-            assert!(steps < 100_000, "it never settles: {:?}", self.notes.iter().rev().take(20));
+            assert!(
+                steps < 100_000,
+                "the controller never becomes idle: {:?}",
+                self.notes.iter().rev().take(20)
+            );
         }
     }
 
-    /// Runs until a note contains `text`.
+    /// Runs the controller until it emits a diagnostic event that contains `text`.
     pub fn until(&mut self, text: &str) {
         while !self.notes.iter().any(|note| note.contains(text)) {
             assert!(self.step(), "no {text} in {:#?}", self.notes);
@@ -190,7 +194,7 @@ impl Rig {
                     self.answer(call, Ok(response(&request)));
                 }
             }
-            other => panic!("a controller does not {other:?}"),
+            other => panic!("unexpected effect from the controller: {other:?}"),
         }
     }
 
@@ -202,7 +206,7 @@ impl Rig {
         self.with(|controller, zk, env| controller.on_broker_response(call, answer, zk, env));
     }
 
-    /// Clears the recorded notes, requests and responses, and returns the notes.
+    /// Clears the recorded diagnostic events, requests and responses, and returns the events.
     pub fn clear(&mut self) -> Vec<String> {
         self.sent.clear();
         self.replies.clear();
@@ -231,13 +235,13 @@ pub(super) fn response(request: &Request) -> Response {
             StopReplicaResponse { error: None, partitions }.into()
         }
         Request::UpdateMetadata(_) => UpdateMetadataResponse { error: None }.into(),
-        other => panic!("a controller sends no {other:?}"),
+        other => panic!("the controller sent an unexpected request: {other:?}"),
     }
 }
 
 fn shown(note: &Note) -> String {
     let list = |ids: &[BrokerId]| format!("{:?}", ids.iter().map(|id| id.0).collect::<Vec<_>>());
-    let Note::Controller(note) = note else { panic!("not the controller's: {note:?}") };
+    let Note::Controller(note) = note else { panic!("expected a controller note: {note:?}") };
     match note {
         ControllerNote::Event { name, .. } => format!("event {name}"),
         ControllerNote::Elected { epoch } => format!("elected c{epoch}"),

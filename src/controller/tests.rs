@@ -105,7 +105,8 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
 
 #[test]
 fn a_controller_that_takes_over_from_a_dead_leader() {
-    // (release, state of the partition that broker 2 led, state of the partition that it followed)
+    // Each row has a release, the expected state of the partition that broker 2 led, and that of the partition that it
+    // followed.
     for (era, led, followed) in [
         ("0.10.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
         ("2.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
@@ -125,7 +126,8 @@ fn a_controller_that_takes_over_from_a_dead_leader() {
 
 #[test]
 fn the_partition_state_after_the_last_isr_member_fails() {
-    // (release, unclean election enabled, broker 3 alive, expected state)
+    // Each row has a release, whether unclean election is enabled, whether broker 3 is alive, and the expected
+    // partition state.
     for (era, unclean, alive, state) in [
         ("0.10.2", true, false, "-1 e1 [] c1"),
         ("0.10.2", false, false, "-1 e1 [2] c1"),
@@ -213,7 +215,8 @@ fn an_isr_change_between_read_and_write_makes_the_election_retry() {
         let mut rig = rig.started();
         rig.unregister(2);
         rig.until("t-0 OnlinePartition -> OfflinePartition");
-        // The read has already been executed. The old leader's last ISR change comes before the controller's write.
+        // ZooKeeper has already executed the controller's read. The old leader's last ISR change comes before the
+        // controller's write.
         let Some(Delivery::Answer(..)) = rig.zk.deliveries.front() else { panic!("it waits") };
         rig.found("t-0", 2, 0, &[2, 4]);
         rig.settle();
@@ -326,7 +329,7 @@ fn elect_preferred(rig: &mut Rig, partitions: &[&str]) {
 
 #[test]
 fn preferred_leaders_by_znode() {
-    // (release, expected state of a partition that its preferred replica already leads)
+    // Each row has a release, and the expected state of a partition that its preferred replica already leads.
     for (era, already) in [
         ("0.10.2", "3 e5 [3, 2] c0"),
         ("1.1", "3 e6 [3, 2] c1"),
@@ -344,7 +347,8 @@ fn preferred_leaders_by_znode() {
         assert_eq!(rig.state("t-1"), already, "{era}");
         assert_eq!(rig.state("t-2"), "3 e5 [3] c0", "{era}: the preferred replica is not in the ISR");
         assert_eq!(rig.zk.get(znode::PREFERRED_REPLICA_ELECTION), None, "{era}");
-        // The controller also sees the next request. The leader has added the preferred replica to the ISR by then.
+        // The controller also handles the next election request. The leader has added the preferred replica to the ISR
+        // by then.
         rig.found("t-2", 3, 5, &[3, 2]);
         elect_preferred(&mut rig, &["t-2"]);
         assert_eq!(rig.state("t-2"), "2 e6 [3, 2] c1", "{era}");
@@ -535,7 +539,8 @@ fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
         rig.zk.put("/brokers/topics/t/partitions/0/state", ZnodeData::PartitionState(state));
         let answer = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(answer.map(|altered| altered.zk_version), expected, "{value}");
-        // A change that differs from the stored state is rejected with either rule value.
+        // An ISR change that differs from the state in ZooKeeper is rejected with either value of the rule
+        // `own-isr-write`.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
         assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
     }
@@ -580,7 +585,7 @@ fn a_topic_is_deleted_once_all_its_brokers_are_up() {
         assert!(rig.zk.get("/brokers/topics/t").is_none(), "{era}: {:#?}", rig.notes);
         assert!(rig.zk.children(znode::DELETE_TOPICS).is_empty(), "{era}");
         assert!(rig.controller.context.replica_states.is_empty(), "{era}");
-        // The name can be used again.
+        // The name of the deleted topic can be used again.
         rig.assign("t", &[&[1, 2]]);
         rig.settle();
         assert_eq!(rig.state("t-0"), "1 e0 [1, 2] c1", "{era}");

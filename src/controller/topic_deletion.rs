@@ -39,7 +39,7 @@ pub(super) enum DeletionStep {
     Unmark(Vec<Topic>),
     /// Continue every deletion that is not blocked (`resumeDeletions`).
     Resume,
-    /// Make these topics eligible for deletion again, and resume.
+    /// Make these topics eligible for deletion again, and resume the deletions.
     ResumeFor(Vec<Topic>),
     /// Mark these replicas as ineligible for deletion (`failReplicaDeletion`).
     Fail(Vec<PartitionAndReplica>),

@@ -37,7 +37,7 @@ pub use crate::coordinator::{Requester, Store};
 pub(super) enum OnAppend {
     /// Sends the leader's assignment for this generation to the members.
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },
-    /// Does nothing. Used for the record of an empty group, and for tombstones.
+    /// Nothing happens when the append completes. Used for the record of an empty group, and for tombstones.
     Nothing,
     /// Responds to a static member that rejoined with a new member id. If the append failed, restores the old id.
     StaticRejoin(StaticRejoin),
@@ -56,13 +56,13 @@ pub(super) enum OnAppend {
 pub struct GroupCoordinator {
     pub(super) config: Arc<BrokerConfig>,
     pub(super) era: Arc<Era>,
-    /// [`OFFSETS_TOPIC`].
+    /// The topic `__consumer_offsets` ([`OFFSETS_TOPIC`]).
     topic: Topic,
     /// The number of partitions of `__consumer_offsets`.
     pub(super) partitions: i32,
-    /// When the broker must read the partitions that wait to be loaded.
+    /// When the broker must read the `__consumer_offsets` partitions that the coordinator is waiting to load.
     pub(super) load_at: Option<Time>,
-    /// The start time of the broker, from which the expiration checks are scheduled.
+    /// The start time of the broker, from which the checks for expired offsets are scheduled.
     pub(super) started: Time,
     /// The time of the next check for expired offsets and groups, if the coordinator has any groups.
     pub(super) next_cleanup_at: Option<Time>,
@@ -82,12 +82,12 @@ pub(super) struct GroupContext<'a, 'e> {
 }
 
 impl GroupContext<'_, '_> {
-    /// Queues records of a group for an append with `acks=all`.
+    /// Queues a group's records to be appended to `__consumer_offsets` with `acks=all`.
     pub fn store(&mut self, group: &Name, records: Vec<(Bytes, Option<Bytes>)>, on_append: OnAppend) {
         self.store_with(group, records, Acks::All, on_append);
     }
 
-    /// Queues records of a group for an append with the given acks.
+    /// Queues a group's records to be appended to `__consumer_offsets` with the given acks.
     pub fn store_with(
         &mut self,
         group: &Name,
@@ -98,7 +98,7 @@ impl GroupContext<'_, '_> {
         self.store_as(group, records, None, acks, on_append);
     }
 
-    /// Queues records of a group for an append as part of this producer's transaction.
+    /// Queues a group's records to be appended to `__consumer_offsets` as part of this producer's transaction.
     pub fn store_in_transaction(
         &mut self,
         group: &Name,
@@ -132,7 +132,7 @@ impl GroupContext<'_, '_> {
         self.store(&group.name, vec![(key, Some(value))], on_append);
     }
 
-    /// Emits a note about a group.
+    /// Emits a diagnostic event about a consumer group.
     pub fn note(&mut self, group: &Group, note: impl FnOnce() -> GroupNote) {
         self.env.note(|| Note::Group(group.name.clone(), note()));
     }
@@ -175,12 +175,12 @@ impl GroupCoordinator {
         self.owned.state(partition) == Some(LoadState::Active)
     }
 
-    /// Takes the writes that were queued since the last call. The broker must append them.
+    /// Takes the writes to `__consumer_offsets` that were queued since the last call. The broker must append them.
     pub fn take_stores(&mut self) -> Vec<Store> {
         self.writes.take_unsent()
     }
 
-    /// Returns whether any write is queued for the broker to append.
+    /// Returns whether the group coordinator has queued any write for the broker to append.
     pub fn wants_to_store(&self) -> bool {
         self.writes.has_unsent()
     }
@@ -303,7 +303,7 @@ impl GroupCoordinator {
         self.groups.values().filter_map(Group::deadline).chain(own).min()
     }
 
-    /// Runs the timers that are due: those of each group, and the expiration check.
+    /// Runs the timers that are due: those of each group, and the check for expired offsets.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         let due = |group: &&Group| group.deadline().is_some_and(|deadline| deadline <= env.now);
         let names: Vec<Name> = self.groups.values().filter(due).map(|group| group.name.clone()).collect();
@@ -418,8 +418,8 @@ impl Group {
         let is_due = |member: &&Member| member.expires_at.is_some_and(|at| at <= now);
         let due: Vec<Name> = self.members.iter().filter(is_due).map(|member| member.id.clone()).collect();
         for id in due {
-            // Removing an earlier member may have started a generation, which removes members or restarts their
-            // sessions.
+            // Removing an earlier member in this loop may have started a new generation, which removes members or
+            // restarts their sessions.
             let Some(member) = self.member_mut(&id) else { continue };
             if member.expires_at.is_none_or(|at| at > now) {
                 continue;

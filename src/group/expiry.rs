@@ -23,12 +23,13 @@ use crate::rules::offset_expiry::{Runs, Users};
 use crate::time::{Micros, Time, Timestamp};
 
 impl GroupCoordinator {
-    /// Records the start time of the broker, from which the expiration checks are scheduled.
+    /// Records the start time of the broker, from which the checks for expired offsets are scheduled.
     pub fn start(&mut self, now: Time) {
         self.started = now;
     }
 
-    /// Schedules the next expiration check, unless one is scheduled. A coordinator without groups schedules none.
+    /// Schedules the next check for expired offsets, unless one is scheduled. A coordinator without groups schedules
+    /// none.
     pub(super) fn schedule_cleanup(&mut self, now: Time) {
         let interval = self.cleanup_interval();
         self.next_cleanup_at.get_or_insert(now.next_in_step(self.started, interval));
@@ -38,7 +39,8 @@ impl GroupCoordinator {
         self.config.offsets_retention_check_interval.max(Micros(1))
     }
 
-    /// Moves the periodic expiration check to another phase within its interval.
+    /// Shifts the periodic check for expired offsets within its interval, so that periodic tasks do not all run at the
+    /// same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.started = Time(phase(Periodic::OffsetExpiry, self.cleanup_interval()).0);
         if self.next_cleanup_at.take().is_some() {

@@ -79,7 +79,8 @@ impl GroupCoordinator {
         self.check_status(&request.group)?;
         let prefix = request.instance.as_ref().unwrap_or(&request.client);
         if prefix.len() + MEMBER_ID_SUFFIX > i16::MAX as usize || !fits_string_field(&request.client) {
-            // Kafka throws when it serializes the member.
+            // Kafka throws an exception when it serializes this member's metadata, so the client gets
+            // UNKNOWN_SERVER_ERROR.
             return Err(KafkaError::UnknownServerError);
         }
         let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;

@@ -129,8 +129,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Returns the partition that the broker must read next. One thread loads all partitions, so a stuck load blocks
-    /// the rest.
+    /// Returns the `__consumer_offsets` partition that the broker must read next. One thread loads all partitions, so a
+    /// stuck load blocks the rest.
     pub fn to_load(&self) -> Option<TopicPartition> {
         let partition = self.owned.next_to_load().filter(|_| !self.is_stuck())?;
         Some(TopicPartition { topic: self.topic(), partition })
@@ -219,7 +219,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Returns the offset up to which a partition is loaded (rule `loaded-offsets`).
+    /// Returns the offset up to which the coordinator loads a partition: the high watermark or the log end offset,
+    /// depending on the release (rule `loaded-offsets`).
     pub fn end_of_loading(&self, high_watermark: Offset, log_end: Offset) -> Offset {
         self.era.rules.loaded_offsets.end(high_watermark, log_end)
     }

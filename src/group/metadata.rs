@@ -26,7 +26,7 @@ pub enum GroupState {
 }
 
 impl GroupState {
-    /// Returns the name that Kafka uses for this state in `era`.
+    /// Returns the name that Kafka uses for this group state in the release `era`.
     pub fn name(self, era: &Era) -> &'static str {
         const COMPLETING: &[(Release, &str)] =
             &[(Release::FIRST, "AwaitingSync"), (Release::new(1, 1, 0), "CompletingRebalance")];
@@ -92,17 +92,17 @@ pub enum DelayedJoin {
     /// A group that was empty always waits, so that consumers that start together join the same generation
     /// (`InitialDelayedJoin`, KIP-134). The wait is extended if a new member joins during it.
     Initial {
-        /// The time at which the current wait ends.
+        /// The time at which the current initial rebalance delay ends.
         at: Time,
-        /// The length of the current wait.
+        /// The length of the current initial rebalance delay.
         delay: Micros,
-        /// The total time by which the wait may still be extended.
+        /// The total time by which the initial rebalance delay may still be extended.
         remaining: Micros,
     },
 }
 
 impl DelayedJoin {
-    /// Returns the time at which the wait ends.
+    /// Returns the time at which the coordinator stops waiting for members to join.
     pub fn at(self) -> Time {
         match self {
             DelayedJoin::Rebalance { at } | DelayedJoin::Initial { at, .. } => at,
@@ -119,10 +119,10 @@ pub struct CommittedRecord {
     pub committed: OffsetAndMetadata,
 }
 
-/// How many recent offset changes a group remembers. One step usually makes fewer.
+/// How many recent changes to committed offsets a group remembers. One step of the broker usually makes fewer.
 const RECENT: usize = 64;
 
-/// Change counters of a group, so that an observer can skip the state that has not changed.
+/// Counts the changes to a group's members and offsets, so that the simulator can skip state that has not changed.
 #[derive(Clone, Default, Debug)]
 pub struct Changes {
     /// The number of changes to the membership and to the assignments.
@@ -192,7 +192,7 @@ pub struct Group {
     /// Members that were removed for not rejoining in time, with the times at which their sessions still expire (rule
     /// `late-member`).
     pub put_out: BTreeMap<Name, Time>,
-    /// The change counters of the group.
+    /// Counters that increase whenever the group's members, assignments or committed offsets change.
     pub changes: Changes,
 }
 

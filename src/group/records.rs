@@ -116,7 +116,7 @@ pub struct MemberMetadataValue {
 }
 
 impl Key {
-    /// Serializes the key.
+    /// Serializes the key of a `__consumer_offsets` record.
     ///
     /// # Panics
     /// For `Key::Unknown`, which is only read and never written.
@@ -138,7 +138,7 @@ impl Key {
         }
     }
 
-    /// Deserializes a key.
+    /// Deserializes the key of a `__consumer_offsets` record.
     ///
     /// # Errors
     /// If the bytes are not a valid key.
@@ -157,13 +157,14 @@ impl Key {
 }
 
 impl OffsetAndMetadata {
-    /// Serializes the value as the given release does. A value with an expiration timestamp always uses version 1.
+    /// Serializes the offset commit value as the given release does. A value with an expiration timestamp always uses
+    /// version 1.
     pub fn write(&self, era: &Era) -> Bytes {
         let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
         self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest })
     }
 
-    /// Serializes the value in a given version, from 0 to 3.
+    /// Serializes the offset commit value in a given version, from 0 to 3.
     pub fn write_version(&self, version: i16) -> Bytes {
         let mut writer = Writer::versioned(version);
         writer.int64(self.offset.0);
@@ -178,7 +179,7 @@ impl OffsetAndMetadata {
         writer.finish()
     }
 
-    /// Deserializes a value of any supported version.
+    /// Deserializes an offset commit value of any supported version.
     ///
     /// # Errors
     /// If the bytes are not a valid offset commit value.
@@ -202,12 +203,12 @@ impl OffsetAndMetadata {
 }
 
 impl GroupMetadataValue {
-    /// Serializes the value as the given release does.
+    /// Serializes the group metadata value as the given release does.
     pub fn write(&self, era: &Era) -> Bytes {
         self.write_version(*era.release.look_up(GROUP_VERSIONS).expect("the table covers every release"))
     }
 
-    /// Serializes the value in a given version, from 0 to 3.
+    /// Serializes the group metadata value in a given version, from 0 to 3.
     pub fn write_version(&self, version: i16) -> Bytes {
         let mut writer = Writer::versioned(version);
         writer.string(&self.protocol_type);
@@ -235,7 +236,7 @@ impl GroupMetadataValue {
         writer.finish()
     }
 
-    /// Deserializes a value of any supported version.
+    /// Deserializes a group metadata value of any supported version.
     ///
     /// # Errors
     /// If the bytes are not a valid group metadata value.
@@ -275,7 +276,8 @@ fn read_member(reader: &mut Reader, version: i16) -> Result<MemberMetadataValue,
     })
 }
 
-/// Reads the version at the start of a value, and switches the reader to flexible encoding if that version uses it.
+/// Reads the version at the start of a `__consumer_offsets` record value, and switches the reader to flexible encoding
+/// if that version uses it.
 fn version(reader: &mut Reader) -> Result<i16, Malformed> {
     let version = reader.int16()?;
     reader.flexible = version >= FLEXIBLE;

@@ -368,7 +368,7 @@ fn the_initial_rebalance_delay_is_extended_while_members_join() {
     assert!(bench.joined().is_empty(), "b joined, so the delay is extended by 3 s");
     bench.wait(1_002);
     assert_eq!(bench.joined().len(), 2);
-    // A group that has already had a generation does not extend the delay.
+    // A group that has already had a generation does not extend the initial rebalance delay.
     let members = bench.members();
     for member in members {
         let leaving = LeavingMember { member, instance: None, reason: None };
@@ -420,7 +420,7 @@ fn a_member_that_does_not_rejoin_in_time_is_removed_despite_heartbeats() {
 
 #[test]
 fn the_result_of_a_join_depends_on_the_member_and_the_group() {
-    // Each case: the index of the rejoining member, its subscription, and whether a rebalance starts.
+    // Each row has the index of the rejoining member, its subscription, and whether a rebalance starts.
     for (who, client, rebalances) in [(0, "a", true), (1, "b", false), (1, "other wishes", true)] {
         let mut bench = Bench::of("2.8");
         let members = bench.stable(&["a", "b"]);
@@ -444,7 +444,8 @@ fn the_result_of_a_join_depends_on_the_member_and_the_group() {
 
 #[test]
 fn an_abandoned_join_delays_a_rebalance_until_it_expires() {
-    // A new client sends JoinGroup while b does not rejoin. The client gives up, and retries without a member id.
+    // A new client sends JoinGroup while member b does not rejoin. The client gives up, and retries without a member
+    // id.
     for (release, ghosts) in [("2.1.0", 3), ("2.1.1", 3), ("2.2", 1)] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["b"]);

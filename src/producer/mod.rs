@@ -129,7 +129,7 @@ struct BlockedSend {
 }
 
 impl Producer {
-    /// Offsets the producer's periodic metadata refresh by `phase`, so that clients do not all refresh at the same
+    /// Shifts the producer's periodic metadata refresh by `phase`, so that clients do not all refresh at the same
     /// time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);

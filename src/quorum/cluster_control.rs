@@ -41,8 +41,8 @@ pub(super) struct BrokerSession {
 pub(super) struct BrokerSessions(BTreeMap<BrokerId, BrokerSession>);
 
 impl BrokerSessions {
-    /// Starts sessions when a controller becomes active: for all unfenced brokers and, depending on `rule`, for fenced
-    /// brokers too.
+    /// Starts broker sessions when a controller becomes active: for all unfenced brokers and, in some releases
+    /// (`rule`), for fenced brokers too.
     pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> BrokerSessions {
         let contact = BrokerSession { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
         let given = image.brokers.iter().filter(|(_, broker)| rule.is_given_a_session(broker.fenced));

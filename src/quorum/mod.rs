@@ -46,7 +46,7 @@ use crate::metadata::snapshot::SnapshotGenerator;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
-/// The rules that differ between releases. The KRaft controller reads some of them.
+/// The release-dependent behaviour of Kafka, part of which the KRaft controller uses.
 pub use crate::rules::Rules as ControllerRules;
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
@@ -58,7 +58,7 @@ use replication_control::MAX_ELECTIONS;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The delay before periodic elections continue when they did not fit into one batch.
+/// The delay before periodic leader elections continue when their records did not fit into one batch.
 const NEXT_ELECTIONS: Micros = Micros::from_millis(10);
 
 /// Periodic work of the active controller.
@@ -70,10 +70,10 @@ enum Task {
     ElectUnclean,
 }
 
-/// A response that is held until an offset is committed.
+/// A response that the controller holds back until an offset of the metadata log is committed.
 #[derive(Clone, Debug)]
 struct Waiting {
-    /// The offset that must be committed.
+    /// The metadata log offset that must be committed before the response is sent.
     until: Offset,
     reply_to: ReplyTo,
     response: Response,
@@ -156,8 +156,8 @@ impl QuorumController {
         self.changed_at
     }
 
-    /// Returns the changes committed after `offset`, possibly with some earlier changes. Returns `None` if they are not
-    /// known: only the changes of the latest point in time are kept.
+    /// Returns the metadata changes committed after `offset`, possibly with some earlier changes. Returns `None` if
+    /// they are not known: the controller keeps only the changes that it committed at the latest simulated instant.
     pub fn committed_changes_since(&self, offset: Offset) -> Option<&[Change]> {
         self.recent_changes.since(offset)
     }
@@ -291,7 +291,8 @@ impl QuorumController {
         if !self.is_enabled(api) {
             return env.reply(reply_to, unsupported(api));
         }
-        // The number of partitions is checked before any is placed. A new topic takes one more record for itself.
+        // Check that the request's records fit into one batch before placing any partition. Each partition needs one
+        // record, and a new topic one more.
         let is_oversized = match &request {
             Request::CreateTopics(request) => request.placement.partitions() >= MAX_RECORDS,
             Request::CreatePartitions(request) => self.adds_too_many(request),
@@ -391,15 +392,16 @@ impl QuorumController {
         }
     }
 
-    /// Schedules another round of elections soon if this round reached the limit of one batch.
+    /// Schedules another round of leader elections soon if this round filled a whole batch of metadata records.
     fn elect_again(&mut self, task: Task, elected: usize, now: Time) {
         if elected == MAX_ELECTIONS {
             self.tasks.set(task, now + NEXT_ELECTIONS);
         }
     }
 
-    /// Schedules the periodic elections that are not scheduled yet, as rule `periodic-elections` allows. `elsewhere`
-    /// says that a partition is not led by its preferred replica, and `missing` that a partition has no leader.
+    /// Schedules the periodic leader elections that the release has (rule `periodic-elections`) and that are not
+    /// scheduled yet. `elsewhere` is true if a partition is not led by its preferred replica, and `missing` if a
+    /// partition has no leader.
     fn schedule_elections(&mut self, elsewhere: bool, missing: bool, now: Time) {
         let rule = self.era.rules.periodic_elections;
         let preferred = (Task::ElectPreferred, self.config.leader_imbalance_check_interval);

@@ -25,11 +25,12 @@ pub enum Election {
     Preferred,
     /// Keep the current leader, or else elect any in-sync replica.
     Online,
-    /// Like `Online`, but elect any live replica if no in-sync replica is available.
+    /// Keep the current leader or elect an in-sync replica, but elect any live replica if no in-sync replica is
+    /// available.
     Unclean,
 }
 
-/// The cluster state and rules that a partition change depends on.
+/// The cluster state and release-dependent behaviour that a partition change depends on.
 pub struct ElectionContext<'a> {
     /// Returns whether a broker is acceptable as the leader.
     pub can_lead: &'a dyn Fn(BrokerId) -> bool,
@@ -124,7 +125,8 @@ impl<'a> PartitionChange<'a> {
         if record.isr.is_none() && (!self.isr.is_empty() || of.elr) && self.isr != self.now.isr {
             record.isr = Some(self.isr.clone());
         }
-        // Without ELR the last member stays in the written ISR, but its removal still counts as a shrink.
+        // Without ELR, the last ISR member stays in the ISR that is written, but the attempt to remove it still counts
+        // as an ISR shrink.
         let shrinks = self.now.isr.iter().any(|one| !self.isr.contains(one));
         if record.leader.is_none() && shrinks && of.version.is_leader_epoch_bump_required_on_isr_shrink() {
             record.leader = Some(self.now.leader);

@@ -163,7 +163,7 @@ impl QuorumController {
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);
         change.isr.clone_from(&wanted.new_isr);
-        // Any AlterPartition request from the leader means that it has finished recovery.
+        // Any AlterPartition request from the leader means that it has finished its recovery after an unclean election.
         change.recovery = LeaderRecoveryState::Recovered;
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let record = self.change((id, partition), change, None, &is_active);

@@ -14,7 +14,8 @@ use crate::raft::client::{RaftClient, RaftEvent};
 use crate::time::Time;
 use std::sync::Arc;
 
-/// The component of a KRaft controller node that handles a request. Only a fetch of the metadata log is for Raft.
+/// Returns the component of a KRaft controller node that handles a request. A Fetch request goes to the Raft client
+/// only if it is for the metadata log.
 pub(crate) fn route(request: &Request) -> Route {
     let is_of_metadata_log = |fetched: &FetchPartition| fetched.partition.topic.name() == METADATA_TOPIC;
     match request {

@@ -47,7 +47,7 @@ const SHUTDOWN_TIMEOUT: Micros = Micros::from_millis(5000);
 /// An event that the Raft client delivers to the process that owns it.
 #[derive(Clone, PartialEq, Debug)]
 pub enum RaftEvent {
-    /// A batch is committed.
+    /// A batch of the metadata log has been committed.
     Committed(RecordBatch),
     /// A snapshot of the committed log, which replaces everything that was delivered before.
     Snapshot {
@@ -132,13 +132,13 @@ pub struct RaftClient {
     last_delivered_leader: Option<(Option<BrokerId>, LeaderEpoch)>,
     /// The deadline of the graceful shutdown, once one has started.
     stops_at: Option<Time>,
-    /// The time of the last poll. Deadlines up to this time have been handled or need no action.
+    /// The time at which the Raft client last polled. Deadlines up to this time have been handled or need no action.
     last_poll: Time,
     pub(super) failed: bool,
 }
 
 impl RaftClient {
-    /// Creates a client that has not started. `own` is the `node.id`. A node that is not a voter is an observer.
+    /// Creates a Raft client that has not started. `own` is the `node.id`. A node that is not a voter is an observer.
     pub fn new(own: BrokerId, config: Arc<QuorumConfig>, era: &Era, settings: &BrokerConfig) -> RaftClient {
         let (retention, snapshot_chunk_bytes) =
             ((settings.metadata_retention_bytes, settings.metadata_retention), settings.snapshot_piece_bytes);
@@ -289,7 +289,8 @@ impl RaftClient {
         Ok(leader.append(batch, env.now + self.config.append_linger))
     }
 
-    /// Resigns the leadership, if this node has it, after the controller on top has failed (`resign`).
+    /// Resigns the Raft leadership, if this node has it, after the quorum controller on this node has failed
+    /// (`resign`).
     pub fn resign(&mut self, env: &mut Env<'_>) {
         if matches!(self.role, Role::Leader(_)) {
             self.become_resigned(env);
@@ -351,7 +352,8 @@ impl RaftClient {
         (first != Time::NEVER).then_some(first)
     }
 
-    /// Does the work of the current role, repeats that while the role changes, and delivers committed records.
+    /// Does the work of the node's current Raft role, repeats that while the role changes, and delivers committed
+    /// records.
     pub(super) fn poll(&mut self, env: &mut Env<'_>) {
         if self.log.is_none() {
             return;
@@ -363,7 +365,8 @@ impl RaftClient {
         self.deliver_committed(env);
     }
 
-    /// Does the work of the current role. Returns whether the role changed.
+    /// Does the work of the node's current Raft role, such as fetching or requesting votes. Returns whether the role
+    /// changed.
     fn poll_current_role(&mut self, env: &mut Env<'_>) -> bool {
         let now = env.now;
         let stops = self.stops_at.is_some();
@@ -505,7 +508,7 @@ impl RaftClient {
         }
     }
 
-    /// Queues a snapshot event, which replaces everything that was delivered before.
+    /// Queues an event that gives the owning process a metadata snapshot, which replaces all records delivered before.
     pub(super) fn deliver_snapshot(&mut self, id: OffsetAndEpoch, batches: Vec<RecordBatch>) {
         self.next_to_deliver = id.offset;
         self.last_delivered = None;

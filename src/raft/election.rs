@@ -17,7 +17,8 @@ use std::collections::BTreeSet;
 impl RaftClient {
     /// Asserts that this node may move from its current state to `role` and `election` (`QuorumState`).
     ///
-    /// The conditions depend only on this node's code. Stale or conflicting messages are rejected earlier.
+    /// These assertions can fail only through a bug in this node's code: stale or conflicting messages are rejected
+    /// earlier.
     pub(super) fn assert_valid_transition(&self, election: Election, role: &Role) {
         let (before, from, to) = (self.election, self.role.name(), role.name());
         assert!(
@@ -172,7 +173,7 @@ impl RaftClient {
         });
         let voters = self.voters.now();
         let mut leader = LeaderState::new(&self.config, voters, self.own, log.end().offset, env.now);
-        // The first leader of a dynamic quorum writes the voter set to the empty log.
+        // The first leader of a dynamic quorum writes the voter set to the empty metadata log.
         let in_log = log.end().offset > Offset::ZERO;
         let of_voters = if in_log { Vec::new() } else { self.voters.to_records() };
         let records: Vec<ControlRecord> = [change].into_iter().chain(of_voters).collect();

@@ -47,7 +47,7 @@ pub enum Reader {
 impl MetadataLog {
     /// Returns the metadata partition, `__cluster_metadata-0`.
     pub fn partition() -> TopicPartition {
-        // Cached, because interning a topic name takes a lock that is shared with trials on other threads.
+        // The partition is cached, because interning a topic name takes a lock that simulations on other threads share.
         static PARTITION: LazyLock<TopicPartition> = LazyLock::new(|| TopicPartition::new(METADATA_TOPIC, 0));
         *PARTITION
     }

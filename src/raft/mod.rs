@@ -42,5 +42,5 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-/// The rules that differ between releases. The Raft client reads some of them.
+/// The release-dependent behaviour of Kafka, part of which the Raft client uses.
 pub use crate::rules::Rules as QuorumRules;

@@ -28,7 +28,7 @@ pub(super) struct PendingRequests {
 }
 
 impl PendingRequests {
-    /// Creates the state for a process that has not started.
+    /// Creates the state of a starting controller, which has no registration or auto-join request to send yet.
     pub fn new(auto_join: bool) -> PendingRequests {
         PendingRequests { auto_join, ..PendingRequests::default() }
     }
@@ -88,7 +88,8 @@ impl RaftClient {
             Some(old) => RemoveRaftVoterRequest { voter: old.id, directory: old.directory }.into(),
             None => {
                 let voter = Voter { id: self.own, node, directory: self.directory };
-                // Committing the change may need this node's fetches, so the request must not wait for the commit.
+                // Committing the voter change may need this node's fetches, so AddRaftVoter must not wait for the
+                // commit.
                 AddRaftVoterRequest { voter, ack_when_committed: Some(false) }.into()
             }
         };

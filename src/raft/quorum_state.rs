@@ -192,13 +192,13 @@ impl Election {
                 };
                 (stored, start)
             }
-            // The log is newer than the file, or there is no file.
+            // The log has a newer epoch than the `quorum-state` file, or there is no such file.
             _ => (Election { epoch: log_end.epoch, ..Election::default() }, Start::Waits),
         }
     }
 }
 
-/// Selects the initial role of a node after a start.
+/// What a restarted node was in its last epoch, which determines its initial Raft role.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Start {
     /// The node was the leader of this epoch. It must resign, because it does not know what was committed.

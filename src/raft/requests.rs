@@ -73,7 +73,7 @@ impl RaftClient {
         self.poll(env);
     }
 
-    /// Handles expired timers.
+    /// Handles the Raft client's expired timers.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         self.network.poll(env);
         self.handle_lost_requests(env);
@@ -474,7 +474,8 @@ impl RaftClient {
             Response::FetchSnapshot(answer) => {
                 (answer.error, answer.current_leader.leader, answer.current_leader.epoch)
             }
-            // These responses are ignored: the outcome eventually appears in the metadata log.
+            // The responses to voter change and registration requests are ignored: the outcome eventually appears in
+            // the metadata log.
             Response::AddRaftVoter(_)
             | Response::RemoveRaftVoter(_)
             | Response::ControllerRegistration(_) => {

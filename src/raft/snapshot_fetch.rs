@@ -34,7 +34,8 @@ impl RaftClient {
         self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// Schedules the next check for snapshots to delete. The check runs every minute while there are two or more.
+    /// Schedules the next check for snapshots to delete. The check runs every minute while there are two or more
+    /// snapshots.
     fn schedule_snapshot_cleanup(&mut self, now: Time) {
         let can_go = self.log().is_some_and(|log| log.snapshots.len() > 1);
         self.cleans_at = can_go.then(|| now.next_in_step(self.started_at, CLEANS_EVERY));

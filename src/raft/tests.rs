@@ -88,7 +88,7 @@ impl Quorum {
         let network = Network::new(Era::parse(release).expect("a release"), voters + readers + 1);
         let mut quorum = Quorum { network, config, settings: Vec::new() };
         for node in 1..=voters + readers {
-            // Give each node its own seed, or all would pick the same election timeouts.
+            // Give each node its own random seed, or all would pick the same election timeouts.
             quorum.network.envs[node].entropy.0 = 7_919 * node as u64 * 104_729;
             quorum.start(node);
         }
@@ -406,7 +406,7 @@ fn voters_are_added_and_removed_while_the_quorum_runs() {
         assert_eq!(quorum.remove(4, DirectoryId(5)), Some(KafkaError::VoterNotFound), "{release}");
         assert_eq!(quorum.add(4), None, "{release}");
         assert_eq!(quorum.voters(4), [1, 2, 3, 4], "{release}");
-        // The leader can remove itself, too.
+        // The leader can also remove itself from the voter set.
         let leader = quorum.leader().expect("elected");
         let directory = quorum.member(leader).raft.directory();
         assert_eq!(quorum.remove(leader, directory), None, "{release}");

@@ -63,7 +63,7 @@ struct Pending {
 pub struct TransactionCoordinator {
     pub(super) config: Arc<BrokerConfig>,
     pub(super) era: Arc<Era>,
-    /// [`TRANSACTION_STATE_TOPIC`].
+    /// The topic `__transaction_state` ([`TRANSACTION_STATE_TOPIC`]).
     topic: Topic,
     /// The number of partitions of `__transaction_state`.
     pub(super) partitions: i32,
@@ -76,7 +76,7 @@ pub struct TransactionCoordinator {
     writes: WriteQueue<Pending>,
     /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
     failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
-    /// InitProducerId requests that wait for a producer id, by ticket.
+    /// InitProducerId requests that wait for a producer id, keyed by the ticket number of that allocation.
     pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
@@ -131,12 +131,12 @@ impl TransactionCoordinator {
         self.owned.state(partition) == Some(LoadState::Active)
     }
 
-    /// Takes the writes that were queued since the last call. The broker must append them.
+    /// Takes the writes to `__transaction_state` that were queued since the last call. The broker must append them.
     pub fn take_stores(&mut self) -> Vec<Store> {
         self.writes.take_unsent()
     }
 
-    /// Returns whether any write is queued for the broker to append.
+    /// Returns whether the transaction coordinator has queued any write for the broker to append.
     pub fn wants_to_store(&self) -> bool {
         self.writes.has_unsent()
     }
@@ -175,7 +175,8 @@ impl TransactionCoordinator {
 
     /// Queues the CompleteCommit or CompleteAbort record of a transition that `send_markers` started.
     ///
-    /// The state is not checked again: the partition may have been reloaded since, in the same coordinator epoch.
+    /// The transaction's state is not checked again: the partition may have been reloaded since, in the same
+    /// coordinator epoch.
     fn store_completion(&mut self, id: &Name, epoch: LeaderEpoch, next: TransitMetadata) {
         if let Some(metadata) = self.ids.get_mut(id) {
             metadata.pending = Some(next.state);

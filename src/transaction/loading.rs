@@ -26,9 +26,9 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// How long loading a partition takes. Kafka loads on a separate thread and must connect to other brokers before it
-/// sends markers, so by then they have learnt of the same election. The leader epochs of markers in recordings of real
-/// clusters show this.
+/// How long loading a `__transaction_state` partition takes. Kafka loads on a separate thread and must connect to other
+/// brokers before it sends markers, so by then those brokers have learnt of the same leader election. The leader epochs
+/// of markers in recordings of real clusters show this.
 const LOADING: Micros = Micros::from_millis(5);
 
 impl TransactionCoordinator {
@@ -63,7 +63,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Returns the partition that the broker must read next, if one is due for loading.
+    /// Returns the `__transaction_state` partition that the broker must read next, if one is due for loading.
     pub fn to_load(&self, now: Time) -> Option<TopicPartition> {
         self.timers.get(Task::Load).filter(|at| *at <= now)?;
         Some(TopicPartition { topic: self.topic(), partition: self.owned.next_to_load()? })

@@ -55,8 +55,8 @@ pub struct Markers {
     pending: BTreeMap<Arc<str>, PendingMarkers>,
 }
 
-/// Transactional ids, each with a coordinator epoch. For a WriteTxnMarkers request they are in the order of its
-/// markers.
+/// Transactional ids, each with a coordinator epoch. When they describe a WriteTxnMarkers request, they are in the
+/// order of its markers.
 pub type Told = Vec<(Arc<str>, i32)>;
 
 impl Markers {
@@ -81,8 +81,8 @@ impl Markers {
         self.pending.values().any(|pending| !pending.queued.is_empty() || pending.left.is_empty())
     }
 
-    /// Drops the markers of deleted partitions. Returns the brokers that have queued markers, and takes the
-    /// transactions that have no markers left.
+    /// Drops the markers of deleted partitions. Returns the brokers for which markers are queued, and removes and
+    /// returns the transactions that have no markers left to write.
     pub fn look(&mut self, leads: impl Fn(TopicPartition) -> Leads) -> (BTreeSet<NodeId>, Told) {
         let mut nodes = BTreeSet::new();
         for pending in self.pending.values_mut().filter(|pending| !pending.queued.is_empty()) {

@@ -11,7 +11,8 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::collections::BTreeSet;
 
-/// The producer epoch of an id that has no producer yet. As a last epoch, it means that no producer may retry with it.
+/// The producer epoch of a transactional id that has no producer yet. As the value of `last_epoch`, it means that no
+/// retry with a previous epoch is accepted.
 pub const NO_EPOCH: i16 = -1;
 /// The highest epoch that a producer is given. The epoch above it is reserved for fencing that producer.
 const LAST_EPOCH: i16 = i16::MAX - 1;
@@ -25,7 +26,7 @@ const WRITES_ADJACENT_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Rele
 pub struct TransitMetadata {
     /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// The previous producer epoch, if the producer had it: a retried request with that epoch is accepted.
+    /// The previous producer epoch, if the producer was using it: a retried request with that epoch is accepted.
     pub last_epoch: i16,
     /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
@@ -311,7 +312,8 @@ impl TransactionMetadata {
         let (own_id, own_epoch) = self.now.producer;
         let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
         if bumps {
-            // The pending transition is checked before the epoch, because it may bump to the epoch in the request.
+            // A pending state transition is checked before the producer epoch, because that transition may bump the
+            // epoch to the one in the request.
             busy?;
         }
         // If each transaction has its own epoch, a request with the previous epoch is a retry.
@@ -350,9 +352,10 @@ impl TransactionMetadata {
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
-            // The coordinator aborts: no producer was given this epoch, so no retry is valid.
+            // The coordinator aborts on its own initiative. No producer was given the bumped epoch, so no retry is
+            // valid.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
-            // The commit marker would need a higher epoch, and Kafka throws.
+            // The commit marker would need an epoch above the maximum, so Kafka throws an exception.
             true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
             true => {
                 let next_id = match self.now.is_exhausted() {
@@ -531,7 +534,7 @@ mod tests {
         assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(KafkaError::InvalidTxnState));
         // No partition was added since the commit, and the producer aborts to get a new epoch.
         assert!(matches!(end(&known(CompleteCommit, 2), 3, false), Ok(Ended::Prepare(_))));
-        // The first transaction of an id ends before any partition was added.
+        // The first transaction of a transactional id ends before any partition was added.
         assert!(matches!(end(&known(Empty, 0), 3, false), Ok(Ended::Prepare(_))));
     }
 

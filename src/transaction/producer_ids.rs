@@ -21,7 +21,7 @@ use std::ops::Range;
 pub(crate) enum Wanted {
     /// A producer without a transactional id. The response carries the new id and this epoch.
     ByProducer(ReplyTo, i16),
-    /// The transaction coordinator, with the ticket of the request that needs the id.
+    /// The transaction coordinator requests the producer id. The number identifies the request that needs it.
     ByCoordinator(u64),
 }
 
@@ -31,13 +31,15 @@ pub(crate) struct ProducerIds {
     free: Range<i64>,
     /// The requests that wait for a producer id, oldest first.
     waiting: Vec<Wanted>,
-    /// Whether [`ProducerIds::take`] has found the block empty since the control plane last responded.
+    /// Whether [`ProducerIds::take`] has found the block of producer ids empty since the last attempt to allocate a
+    /// block completed.
     was_empty: bool,
-    /// When the outstanding request for a block was sent to the control plane.
+    /// When the outstanding request for a block of producer ids was sent to ZooKeeper or the controller.
     requested_at: Option<Time>,
-    /// The time of the last request for an id, or of the control plane's last response.
+    /// The time of the last request for a producer id, or of the last result of allocating a block.
     last_event_at: Time,
-    /// The results that the transaction coordinator has not taken yet, by ticket.
+    /// The allocated producer ids, or errors, that the transaction coordinator has not collected yet, each with the
+    /// number of its request.
     for_coordinator: Vec<(u64, Result<i64, KafkaError>)>,
 }
 
@@ -49,7 +51,8 @@ impl ProducerIds {
     pub(crate) fn on_request(&mut self, wanted: Wanted, timeout: Micros, env: &mut Env<'_>) {
         self.last_event_at = env.now;
         if let Some(since) = self.requested_at.filter(|_| self.waiting.is_empty() && timeout > Micros::ZERO) {
-            // The broker requests the block again after each timeout, so move to the start of the current attempt.
+            // The broker repeats its request for a block of producer ids after each timeout, so compute when the
+            // current attempt started.
             let times = (env.now.0 - since.0) / timeout.0;
             self.requested_at = Some(Time(since.0 + times * timeout.0));
         }
@@ -66,12 +69,14 @@ impl ProducerIds {
         self.free.next()
     }
 
-    /// Takes the results for the transaction coordinator that have arrived since the last call.
+    /// Takes the producer ids, or errors, that have become available for the transaction coordinator since the last
+    /// call.
     pub(crate) fn take_for_coordinator(&mut self) -> Vec<(u64, Result<i64, KafkaError>)> {
         std::mem::take(&mut self.for_coordinator)
     }
 
-    /// Returns whether the broker must request a new block. Returns true only once until the control plane responds.
+    /// Returns whether the broker must request a new block of producer ids. Returns true only once until the result
+    /// arrives.
     pub(crate) fn take_wish(&mut self) -> bool {
         let wants = (self.was_empty || !self.waiting.is_empty()) && self.requested_at.is_none();
         if wants {
@@ -80,14 +85,15 @@ impl ProducerIds {
         wants
     }
 
-    /// Returns when the waiting requests time out. Requests that arrive after that wait for the next timeout.
+    /// Returns when the requests that wait for a producer id time out. Requests that arrive after that wait for the
+    /// next timeout.
     #[inline]
     pub(crate) fn gives_up_at(&self, timeout: Micros) -> Option<Time> {
         let since = self.requested_at.filter(|_| !self.waiting.is_empty() && timeout > Micros::ZERO)?;
         Some(since + timeout)
     }
 
-    /// Fails the waiting requests with `error` if the request for a block has timed out.
+    /// Fails the requests that wait for a producer id with `error`, if the request for a block of ids has timed out.
     #[inline]
     pub(crate) fn on_wake(&mut self, timeout: Micros, error: KafkaError, env: &mut Env<'_>) {
         if self.gives_up_at(timeout).is_none_or(|at| at > env.now) {

@@ -68,14 +68,14 @@ pub fn read_key(bytes: &Bytes) -> Result<Option<Arc<str>>, Malformed> {
 }
 
 impl TransactionLogValue {
-    /// Serializes the value in version 0 or 1, as the newest release does.
+    /// Serializes the transaction log value in version 0 or 1, as the newest release does.
     pub fn write(&self, version: i16) -> Bytes {
         self.write_in(version, HashOrder::Java)
     }
 
-    /// Like [`TransactionLogValue::write`], but writes the partitions in the hash order of a given release.
+    /// Serializes the transaction log value, with its partitions in the hash order that a given release uses.
     pub fn write_in(&self, version: i16, order: HashOrder) -> Bytes {
-        // The version precedes the struct, and is never a varint.
+        // The record's version number precedes its fields, and is never a varint.
         let mut writer = if version > 0 { Writer::flexible() } else { Writer::default() };
         writer.int16(version);
         writer.int64(self.producer.0);
@@ -103,7 +103,7 @@ impl TransactionLogValue {
         writer.finish()
     }
 
-    /// Deserializes a value of version 0 or 1.
+    /// Deserializes a transaction log value of version 0 or 1.
     ///
     /// # Errors
     /// If the bytes are not a valid value.

@@ -13,7 +13,7 @@ use crate::time::{Micros, Time};
 /// A scheduled task of the transaction coordinator.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Task {
-    /// Loads the partitions that this broker has become the leader of.
+    /// Loads the `__transaction_state` partitions that this broker has become the leader of.
     Load,
     /// Aborts transactions that have exceeded their timeout.
     AbortTimedOut,
@@ -46,7 +46,8 @@ impl TransactionCoordinator {
     pub(crate) fn run_tasks(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         while let Some(task) = self.timers.pop_due(env.now) {
             match task {
-                // The broker has already loaded the partitions before this call.
+                // Nothing is left to do: the broker has already loaded the `__transaction_state` partitions before this
+                // call.
                 Task::Load => {}
                 Task::AbortTimedOut => self.abort_timed_out(ids, env),
                 Task::RemoveExpired => self.remove_expired(env),

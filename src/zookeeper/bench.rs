@@ -32,7 +32,7 @@ pub(crate) struct Bench<N> {
     pub zookeeper: ZooKeeper,
     pub nodes: Vec<N>,
     pub notes: Vec<ZooKeeperNote>,
-    /// The deliveries that the nodes produced, each with the node's index.
+    /// The results that the client nodes have reported to their applications, each with the node's index.
     pub deliveries: Vec<(usize, Delivery)>,
     /// The isolated nodes: they can neither send, receive nor connect.
     pub cut: BTreeSet<usize>,
@@ -156,7 +156,7 @@ impl<N: Node> Bench<N> {
         }
         self.carry_out_server(rest);
         self.settle();
-        answer.expect("ZooKeeper answers at once")
+        answer.expect("ZooKeeper responds immediately")
     }
 
     fn step_client(&mut self, client: usize, input: Input) {
@@ -181,7 +181,7 @@ impl<N: Node> Bench<N> {
                     let id = ConnectionId(self.connections.len() as u32);
                     assert!(
                         !self.connections.values().any(|it| it.open && it.client == client),
-                        "one channel at a time"
+                        "a client must have only one connection at a time"
                     );
                     let open = !self.cut.contains(&client);
                     self.connections.insert(id, Connection { client, open, ..Connection::default() });
@@ -213,7 +213,7 @@ impl<N: Node> Bench<N> {
                 }
                 Effect::Deliver(delivery) => self.deliveries.push((client, delivery)),
                 Effect::Note(_) => {}
-                other => panic!("no client of ZooKeeper does this: {other:?}"),
+                other => panic!("unexpected effect from a ZooKeeper client: {other:?}"),
             }
         }
     }
@@ -222,7 +222,10 @@ impl<N: Node> Bench<N> {
         for effect in effects {
             match effect {
                 Effect::Reply { to, response } => {
-                    let it = self.connections.get_mut(&to.connection).expect("a connection of ours");
+                    let it = self
+                        .connections
+                        .get_mut(&to.connection)
+                        .expect("the response is for a known connection");
                     if !it.open || self.deaf.contains(&it.client) || self.cut.contains(&it.client) {
                         continue;
                     }
@@ -232,7 +235,7 @@ impl<N: Node> Bench<N> {
                         let Some(fewer) = left.checked_sub(1) else { continue };
                         *left = fewer;
                     }
-                    let call = it.outstanding.pop_front().expect("an answer to something");
+                    let call = it.outstanding.pop_front().expect("the response belongs to a pending request");
                     let client = it.client;
                     let input = Input::Answer { call, answer: Ok(response) };
                     self.queue.push_back(Message::ToClient { client, input });
@@ -253,9 +256,9 @@ impl<N: Node> Bench<N> {
                 }
                 Effect::Note(note) => match *note {
                     Note::ZooKeeper(note) => self.notes.push(note),
-                    other => panic!("not ZooKeeper's to say: {other:?}"),
+                    other => panic!("unexpected message from ZooKeeper: {other:?}"),
                 },
-                other => panic!("ZooKeeper does no such thing: {other:?}"),
+                other => panic!("unexpected effect from ZooKeeper: {other:?}"),
             }
         }
     }

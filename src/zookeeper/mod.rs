@@ -108,7 +108,8 @@ impl ZooKeeper {
         }
     }
 
-    /// Returns a counter of changes to partition states and assignments, so that checkers can skip unchanged state.
+    /// Returns a counter that increases whenever a partition state or assignment changes, so that checkers can skip
+    /// unchanged state.
     pub fn partition_states_version(&self) -> u64 {
         self.tree.states_version()
     }
@@ -119,7 +120,7 @@ impl ZooKeeper {
         self.tree.changed_since(version)
     }
 
-    /// Returns a counter of changes to partition assignments.
+    /// Returns a counter that increases whenever a partition's replica assignment changes.
     pub fn assignments_version(&self) -> u64 {
         self.tree.assignments_version()
     }
@@ -152,7 +153,8 @@ impl ZooKeeper {
         else {
             return Vec::new();
         };
-        // A reassignment that the controller has recorded completes even if a newer, unread request exists.
+        // A reassignment that the controller has recorded completes even if `/admin/reassign_partitions` has a newer
+        // request that it has not read.
         let is_ready = |broker| held.removing.contains(broker) || state.isr.contains(broker);
         if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
             return held.removing.clone();
@@ -180,7 +182,8 @@ impl ZooKeeper {
         }
     }
 
-    /// Shifts the server's ticks (by `phase`) and each client's last ping (by `of_client`) within their periods.
+    /// Shifts the server's session expiry ticks by `phase` and each client's last ping by `of_client`, so that these
+    /// periodic events do not all coincide.
     pub fn shift_phases(
         &mut self,
         now: Time,
@@ -335,12 +338,12 @@ impl ZooKeeper {
         }
     }
 
-    /// Handles a successful write: tracks ephemeral znodes, emits a note, and fires the watches.
+    /// Handles a successful write: tracks ephemeral znodes, emits a diagnostic event, and fires the watches.
     fn changed(&mut self, change: &Change, session: SessionId, env: &mut Env<'_>) {
         let by = self.sessions.get(session).node;
         match change {
             Change::Created(path) => {
-                // A later operation of the same multi may have changed or deleted it again.
+                // A later operation of the same multi may have changed or deleted the znode again.
                 if let Some(znode) = self.tree.get(path) {
                     let ephemeral = znode.stat.ephemeral_owner == Some(session);
                     if ephemeral {

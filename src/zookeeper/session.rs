@@ -30,13 +30,13 @@ use std::collections::{BTreeSet, VecDeque};
 /// The component of a node that submitted operations to the session and receives their results.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SessionUser {
-    /// The broker's registration and dynamic configuration.
+    /// The broker uses the ZooKeeper session for its registration and its dynamic configuration.
     Broker,
-    /// The controller.
+    /// The controller uses the ZooKeeper session.
     Controller,
     /// A partition leader that writes its ISR to ZooKeeper.
     IsrWriter,
-    /// An admin tool.
+    /// An admin tool uses the ZooKeeper session.
     Operator,
 }
 
@@ -44,7 +44,8 @@ pub enum SessionUser {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket(pub u64);
 
-/// The results of a submission, one per operation. A failed multi has an error for every operation.
+/// The results of ZooKeeper operations that were submitted together, one per operation. A failed multi has an error for
+/// every operation.
 pub type Outcome = Vec<Result<OpResult, ZkError>>;
 
 /// An event that the ZooKeeper client reports to the node that owns it.
@@ -62,16 +63,16 @@ pub enum SessionEvent {
     /// The session has expired, and its ephemeral znodes and watches are gone. All pending submissions have already
     /// failed with [`ZkError::SessionExpired`]. The client opens a new session automatically.
     Expired,
-    /// A submission has completed.
+    /// ZooKeeper operations that were submitted together have all completed.
     Answer {
-        /// The component that made the submission.
+        /// The component that submitted the ZooKeeper operations.
         user: SessionUser,
-        /// The ticket that the submission returned.
+        /// The id that `submit` or `submit_multi` returned for the operations.
         ticket: Ticket,
         /// The result of each operation.
         outcome: Outcome,
     },
-    /// A watch fired.
+    /// A ZooKeeper watch fired.
     Watch(WatchEvent),
 }
 
@@ -93,9 +94,10 @@ pub(super) fn ping_interval(timeout: Micros) -> Micros {
 enum Link {
     /// The client has not started.
     Idle,
-    /// Waiting until `until` before the next connection attempt.
+    /// The client waits until the time `until` before its next attempt to connect to ZooKeeper.
     BackingOff { until: Time },
-    /// Connecting, or connected and waiting for the session handshake. The attempt times out at `until`.
+    /// The client is connecting to ZooKeeper, or is waiting for the session handshake. The attempt times out at
+    /// `until`.
     Opening { connected: bool, until: Time },
     /// The session is established. Holds the times of the last response and the last request.
     Live { heard: Time, sent: Time },
@@ -152,7 +154,8 @@ pub struct Session {
     zxid: i64,
     watched: Watched,
     in_flight: VecDeque<(CallId, Sent)>,
-    /// The pending submissions in order. The ticket of the first one is `answered`.
+    /// The submitted groups of operations that have not completed, in order. The field `answered` is the ticket number
+    /// of the first group.
     submissions: VecDeque<Submission>,
     answered: u64,
 }
@@ -273,7 +276,8 @@ impl Session {
             _ => return Vec::new(),
         };
         self.in_flight.pop_front();
-        // Skip the handshake's zxid: the client has not seen the changes made while it was disconnected.
+        // The zxid in the handshake response does not count as seen, because the client has not seen the changes made
+        // while it was disconnected.
         if !matches!(sent, Sent::Handshake) {
             self.zxid = self.zxid.max(response.zxid);
         }
@@ -380,7 +384,7 @@ impl Session {
         ping_interval(self.timeout)
     }
 
-    /// Moves the time of the last ping to the point in the ping interval that `phase` selects.
+    /// Shifts the session's periodic ping by `phase`, so that ZooKeeper clients do not all ping at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let last = now - phase(Periodic::Session, self.ping_interval());
         if let Link::Live { heard, sent } = &mut self.link {
@@ -431,7 +435,7 @@ impl Session {
         env.push(Effect::Send { to, channel, call, version: 0, expects_answer: true, request });
     }
 
-    /// Sends the operations of a submission that have no result yet.
+    /// Sends those of the ZooKeeper operations submitted under `ticket` that have no result yet.
     fn send_submission(&mut self, ticket: Ticket, env: &mut Env<'_>) {
         let submission = self.submission(ticket);
         if submission.unanswered == 0 {
@@ -456,7 +460,8 @@ impl Session {
         &mut self.submissions[index]
     }
 
-    /// Removes the completed submissions from the front of the queue, and returns their events in order.
+    /// Removes the completed groups of ZooKeeper operations from the front of the queue, and returns an event for each,
+    /// in order.
     fn completed(&mut self) -> Vec<SessionEvent> {
         let mut events = Vec::new();
         while self.submissions.front().is_some_and(|first| first.unanswered == 0) {
@@ -534,7 +539,8 @@ impl Session {
             return events;
         }
         events.push(SessionEvent::Expired);
-        // Like a new client handle, request the configured timeout again and connect without a backoff.
+        // Like a new ZooKeeper client object, request the configured session timeout again and connect without a
+        // backoff.
         self.timeout = self.asked;
         self.connected_before = false;
         self.connect(env);

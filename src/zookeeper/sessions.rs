@@ -34,7 +34,7 @@ pub(super) struct Sessions {
     alive: BTreeMap<SessionId, ServerSession>,
     by_connection: BTreeMap<ConnectionId, SessionId>,
     opened: i64,
-    /// The time of any one tick, which fixes the phase of all ticks.
+    /// The time of one ZooKeeper tick. All other ticks are a multiple of `tickTime` away from it.
     a_tick: Time,
     /// The earliest expiry of any session. Cached, because it is read at every step and changes about once per tick.
     next_expiry: Option<Time>,
@@ -46,13 +46,13 @@ fn granted(asked: Micros) -> Micros {
 }
 
 impl Sessions {
-    /// Returns the first tick after `time` (`roundToInterval`).
+    /// Returns the time of the first ZooKeeper tick after `time`, at which sessions can expire (`roundToInterval`).
     fn bucket(&self, time: Time) -> Time {
         time.next_in_step(self.a_tick, TICK)
     }
 
-    /// Aligns the ticks with `a_tick` and recomputes every expiry. `silent_for` takes a client's node and timeout, and
-    /// returns how long ago that client was last active.
+    /// Moves ZooKeeper's ticks so that one falls at the time `a_tick`, and recomputes every session's expiry.
+    /// `silent_for` takes a client's node and timeout, and returns how long ago that client was last active.
     pub fn shift(&mut self, now: Time, a_tick: Time, silent_for: impl Fn(NodeId, Micros) -> Micros) {
         self.a_tick = a_tick;
         for session in self.alive.values_mut() {
@@ -171,7 +171,7 @@ impl Sessions {
         self.next_expiry = self.alive.values().map(|session| session.expires_at).min();
     }
 
-    /// Returns a session that has expired by `now`: the one with the smallest id in the earliest bucket.
+    /// Returns a session that has expired by `now`: of those with the earliest expiry, the one with the smallest id.
     pub fn expired(&self, now: Time) -> Option<SessionId> {
         let due = self.next_expiry.filter(|due| *due <= now)?;
         self.alive.iter().find(|(_, session)| session.expires_at == due).map(|(id, _)| *id)

@@ -24,7 +24,7 @@ impl Server {
         self.env.step(&mut self.zookeeper, input)
     }
 
-    /// Sends a request and returns its effects in order, without the notes.
+    /// Sends a request to ZooKeeper and returns the server's effects in order, without the diagnostic events.
     fn effects(&mut self, client: u32, request: ZooKeeperRequest) -> Vec<Effect> {
         let request = Input::Request {
             reply_to: ReplyTo { connection: ConnectionId(client), ordinal: 0 },
@@ -100,7 +100,7 @@ fn state(leader: i32) -> ZnodeData {
     })
 }
 
-/// Pushed events, as `(connection, path, kind)`.
+/// Returns the watch notifications among the effects, as `(connection, path, kind)`.
 fn pushed(effects: &[Effect]) -> Vec<(u32, &str, WatchKind)> {
     let pushed = effects.iter().filter_map(|effect| match effect {
         Effect::Push { connection, event } => Some((connection.0, &*event.path, event.kind)),
@@ -281,11 +281,11 @@ fn sessions_expire_at_the_tick_after_their_timeout() {
     assert_eq!(server.open(1, 1).1, Micros::from_millis(4000), "at least two ticks");
     assert_eq!(server.open(2, 3_600_000).1, Micros::from_millis(40_000), "at most twenty");
     server.at(100).step(Input::PeerGone { connection: ConnectionId(2) });
-    // 100 + 4000 ms: the bucket that ends at 6 s.
+    // A ping at 100 ms plus the 4000 ms timeout is rounded up to the next tick, so the session expires at 6 s.
     server.ask(1, ZooKeeperRequest::Ping);
     server.op(1, ephemeral("/controller")).expect("new");
     assert_eq!(server.zookeeper.deadline(), Some(Time(6_000_000)));
-    // A ping exactly on a tick moves the session to the next bucket.
+    // A ping exactly on a tick postpones the session's expiry by a whole extra tick.
     server.at(2000).ask(1, ZooKeeperRequest::Ping);
     assert_eq!(server.zookeeper.deadline(), Some(Time(8_000_000)));
     server.at(7999).step(Input::Wake);
@@ -467,7 +467,7 @@ fn notes_tell_what_happened_in_order() {
     assert_eq!(fired, Some(("/controller", WatchKind::Deleted, NodeId(2))));
 }
 
-/// The names of the notes, in order.
+/// Returns the names of the diagnostic events among the effects, in order.
 fn names(effects: &[Effect]) -> Vec<&'static str> {
     let notes = effects.iter().filter_map(|effect| match effect {
         Effect::Note(note) => Some(note.name()),

@@ -15,7 +15,8 @@ use std::sync::Arc;
 /// The root's path.
 const ROOT: &str = "/";
 
-/// The number of recent partition state and assignment changes to keep. It is more than one event makes.
+/// The number of recent changes to partition states and assignments that are remembered. It exceeds the number that one
+/// simulation event makes.
 const RECENT: usize = 64;
 
 /// One znode.
@@ -43,7 +44,7 @@ impl Znode {
     }
 }
 
-/// What a write changed.
+/// How a ZooKeeper write changed a znode.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Change {
     /// The znode was created.
@@ -62,7 +63,7 @@ pub(super) struct Tree {
     states: PartitionMap<Arc<Znode>>,
     states_version: u64,
     assignments_version: u64,
-    /// The most recent changes that `states_version` has counted, oldest first.
+    /// The most recent changes to partition states and assignments, oldest first. Each incremented `states_version`.
     recent: VecDeque<Recent>,
     /// Whether `/admin/reassign_partitions` has ever been written. No version counter tracks that znode.
     has_reassignment_znode: bool,
@@ -124,12 +125,12 @@ impl Tree {
         }
     }
 
-    /// Returns a counter of changes to partition states and assignments.
+    /// Returns a counter that increases whenever a partition state or assignment changes.
     pub fn states_version(&self) -> u64 {
         self.states_version
     }
 
-    /// Returns a counter of changes to partition assignments.
+    /// Returns a counter that increases whenever a partition's replica assignment changes.
     pub fn assignments_version(&self) -> u64 {
         self.assignments_version
     }
@@ -293,7 +294,8 @@ impl Tree {
         Ok(stat)
     }
 
-    /// Inserts, replaces or removes a znode, and updates the index, the change counters and the journal.
+    /// Inserts, replaces or removes a znode. Also updates the index of partition states, the version counters, and the
+    /// rollback journal of a running multi.
     fn put(&mut self, path: Path, znode: Option<Arc<Znode>>) {
         let is_state = znode.as_ref().is_some_and(|znode| matches!(znode.data, ZnodeData::PartitionState(_)));
         let former = match &znode {

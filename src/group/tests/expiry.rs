@@ -5,7 +5,7 @@ use crate::consumer::assignor::Subscription;
 use crate::consumer::protocol::write_subscription;
 use crate::ids::Topic;
 
-/// Offsets are retained for two minutes, and checked every minute.
+/// Broker settings with which offsets are retained for two minutes, and checked for expiry every minute.
 const SETTINGS: &[(&str, &str)] =
     &[("offsets.retention.minutes", "2"), ("offsets.retention.check.interval.ms", "60000")];
 const MINUTE: i64 = 60_000;

@@ -3,7 +3,7 @@
 use super::*;
 
 impl Bench {
-    /// Unloads the group's partition, and loads it again from these buffers.
+    /// Unloads the group's partition, and loads it again from these batches, which are grouped by read buffer.
     pub(crate) fn load(&mut self, buffers: Vec<Vec<RecordBatch>>, end: End) {
         let partition = self.coordinator.partition_of(GROUP);
         self.coordinator.on_resignation(partition, &mut self.env.env());
