@@ -9,7 +9,7 @@
 //! 5. A batch that has waited too long *expires*. From 2.1 on, that is `delivery.timeout.ms` after its creation,
 //!    whether or not it was sent (KIP-91). Before 2.1, it is `request.timeout.ms` after its creation or, for a retry,
 //!    after its back-off, and never while its partition is muted.
-//! 6. New records are appended to the last batch of their partition, if that batch has room. A batch is ready when it is
+//! 6. A record is appended to the last batch of its partition, if that batch has room. A batch is ready when it is
 //!    full, when another batch follows it, when `linger.ms` has passed, or when the producer is out of buffer memory.
 
 use super::batches::{Part, ProducerBatch};
