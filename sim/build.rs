@@ -1,4 +1,4 @@
-//! Embeds the built-in files for `src/builtin.rs`, and computes a hash of the source code.
+//! Embeds the built-in files, such as scenarios, for `src/builtin.rs`, and computes a hash of the source code.
 
 #[path = "src/builtin/listing.rs"]
 mod listing;
@@ -39,8 +39,9 @@ fn is_debug_build_in_repository(package: &Path) -> bool {
         && in_repository.is_some_and(|path| package.canonicalize().is_ok_and(|own| own == path))
 }
 
-/// A hash of the source code without test files. `trial sum` uses it to check that one build ran all parts of a search.
-/// It includes `trial-kafka` if that package is in the parent directory; a published one is identified by its version.
+/// A hash of the source code without test files. `trial sum` uses it to check that one build produced all the partial
+/// search results that it adds up. The hash includes `trial-kafka` if that package is in the parent directory; a
+/// published `trial-kafka` is identified by its version.
 fn hash_of_sources(package: &Path) -> u64 {
     let mut found = Vec::new();
     for name in ["src", "../src"] {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use timing::busy_children;
 
-/// The number of rounds per measurement. The fastest round counts.
+/// The number of times each measurement is repeated. The fastest time is reported.
 const ROUNDS: usize = 7;
 /// The number of runs of `same-work.json` per round, because a single run is too short to time.
 const TIMES: u32 = 5;
@@ -57,7 +57,8 @@ fn main() {
     }
 }
 
-/// Runs a build and returns its standard output. Exit code 1 is accepted, because a search may find a failure.
+/// Runs one `trial` executable and returns its standard output. Exit code 1 is accepted, because `trial explore` may
+/// find a failure.
 fn run(build: &Path, root: &Path, words: &[&str]) -> Vec<u8> {
     let ended = Command::new(build).args(words).current_dir(root).stdin(Stdio::null()).output();
     let ended = ended.unwrap_or_else(|error| panic!("{}: {error}", build.display()));

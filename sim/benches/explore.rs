@@ -1,4 +1,4 @@
-//! Benchmarks exploration end to end: generating plans, running, checking, hashing and coverage.
+//! Benchmarks `trial explore` end to end: generating random fault plans, running, checking, hashing and coverage.
 //!
 //! For each profile, `cargo bench --bench explore` prints trials and events per second on one core, the share of time
 //! spent generating plans, trials per hour on one and two cores, and peak memory after one batch and after ten.
@@ -20,9 +20,9 @@ use trial::explore::profile::Profile;
 use trial::explore::trial::Question;
 use trial::scenario::file::Phases;
 
-/// The number of trials in a batch. They use the seeds from 0.
+/// The number of random trials that are timed together as one batch. They use the seeds from 0.
 const TRIALS: u64 = 40;
-/// The number of times a batch is timed.
+/// The number of times a batch of trials is timed.
 const ROUNDS: usize = 5;
 
 fn explore(criterion: &mut Criterion) {

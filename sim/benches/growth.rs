@@ -1,7 +1,8 @@
-//! Measures how the cost of a run scales along each axis: `cargo bench --bench growth`, optionally with an axis name.
+//! Measures how the cost of a run scales along each axis, such as the number of records: `cargo bench --bench growth`,
+//! optionally with an axis name.
 //!
-//! Each axis is run at one size and at ten times that size, without recording a story. Ten times the work should take
-//! at most twelve times the CPU time.
+//! Each axis is run at one size and at ten times that size, without recording events. Ten times the work should take at
+//! most twelve times the CPU time.
 
 mod timing;
 
@@ -12,7 +13,8 @@ use trial::scenario::run::{first_era, run};
 use trial::scenario::source::Source;
 use trial::scenario::validate::{ValidScenario, validate};
 
-/// An axis: its name, the smaller size, and a function that returns the scenario for a size.
+/// One dimension in which a scenario grows: its name, the smaller size, and a function that returns the scenario for a
+/// size.
 type Axis = (&'static str, u64, fn(u64) -> String);
 
 const AXES: &[Axis] = &[
@@ -71,7 +73,7 @@ fn transactional_producers(count: u64) -> String {
     list(count, |number| format!(r#""producer-{number}": {{ "transactional.id": "id-{number}" }}"#))
 }
 
-/// Returns the steps that make a call on a transactional producer and wait for its result.
+/// Returns the scenario steps that call a method of a transactional producer and wait for its result.
 fn call(producer: u64, call: &str) -> String {
     let by = format!("producer-{producer}");
     format!(
@@ -144,7 +146,7 @@ fn main() {
     println!("{:<24}{:>9}{:>9}{:>10}{:>10}{:>8}", "axis", "size", "times 10", "ms", "ms", "ratio");
     for axis in AXES.iter().filter(|axis| axis.0.contains(&wanted)) {
         let (small, large) = (ready(axis, axis.1), ready(axis, 10 * axis.1));
-        // The first run also warms the caches.
+        // Run the small scenario twice and take the shorter time, because the first run also warms the caches.
         let (one, ten) = (cost(&small).min(cost(&small)), cost(&large));
         println!(
             "{:<24}{:>9}{:>9}{:>10.1}{:>10.1}{:>8.1}",

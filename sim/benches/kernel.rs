@@ -310,7 +310,8 @@ fn endpoints(criterion: &mut Criterion) {
     let _ = criterion;
 }
 
-/// Benchmarks `scenarios/reference.json` in each release of its verdicts, with everything enabled except the recorder.
+/// Benchmarks `scenarios/reference.json` in each release for which it has an expected result, with checks and hashing
+/// but without recording events.
 fn reference_run(criterion: &mut Criterion) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/reference.json");
     let read = |path: &Path| parse::read(path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
@@ -380,7 +381,8 @@ fn same_work(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Benchmarks shrinking a scenario on one thread, and prints how many events forking saves.
+/// Benchmarks reducing a failing scenario to fewer steps on one thread, and prints how many events are saved by
+/// resuming from clones of the simulation.
 fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
     for (name, release) in [("high-watermark", "0.10.2"), ("diverging-fetch", "2.8.0")] {

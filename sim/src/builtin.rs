@@ -4,7 +4,7 @@
 //! A path that a user gives means a file on disk if there is one, and otherwise a built-in file. The extension and the
 //! folder `scenarios` may be omitted (`truncation/high-watermark`). The former names of scenarios work too.
 //!
-//! A debug build inside the repository reads these files at run time, so that editing one compiles nothing. Every other
+//! A debug build inside the repository reads these files at run time, so that editing one needs no rebuild. Every other
 //! build embeds them (`build.rs`).
 
 mod listing;
@@ -15,7 +15,7 @@ use std::sync::LazyLock;
 
 /// The folder of scenarios.
 pub const SCENARIOS: &str = "scenarios";
-/// The results file of the bug catalogue.
+/// The file that stores the results of running the catalogue of known Kafka bugs.
 pub const MUSEUM: &str = "museum.json";
 
 /// The path and text of each built-in file, sorted by path.
@@ -52,7 +52,8 @@ pub fn text(path: &Path) -> Option<&'static str> {
     FILES.binary_search_by_key(&name.as_str(), |(known, _)| known).ok().map(|index| FILES[index].1)
 }
 
-/// The built-in files below a folder, in order. For a folder that no longer exists, the scenarios that were in it.
+/// The built-in files below a folder, in order. For a folder that was removed or renamed, returns the scenarios that
+/// were in it.
 pub fn below(folder: &Path) -> Vec<PathBuf> {
     let Some(name) = name_of(folder) else { return Vec::new() };
     let is_below = |known: &str| known.strip_prefix(&name).is_some_and(|rest| rest.starts_with('/'));
@@ -87,7 +88,8 @@ fn is_on_disk(path: &Path) -> bool {
     !matches!(std::fs::metadata(path), Err(error) if error.kind() == ErrorKind::NotFound)
 }
 
-/// The paths that a user may mean by `given`, the most likely first.
+/// The paths that a user may mean by `given`, which may omit the extension or the `scenarios` folder. The most likely
+/// path is first.
 fn spellings(given: &Path) -> Vec<PathBuf> {
     let mut all = vec![given.to_owned()];
     if given.file_name().is_none() {
@@ -109,7 +111,8 @@ fn spellings(given: &Path) -> Vec<PathBuf> {
     all
 }
 
-/// A relative path with `/` as the separator on every system. `None` if the path is absolute or contains `..`.
+/// Converts a relative path to text with `/` as the separator on every system. `None` if the path is absolute or
+/// contains `..`.
 fn name_of(path: &Path) -> Option<String> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let parts: Option<Vec<&str>> = parts

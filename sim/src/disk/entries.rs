@@ -9,9 +9,9 @@ use std::sync::Arc;
 /// The file or directory that a name refers to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Entry {
-    /// A file, by its slot.
+    /// A file, by its index in the disk's file table.
     File(u32),
-    /// A directory, by its number.
+    /// A directory, by its index in the disk's list of directories.
     Directory(u32),
 }
 

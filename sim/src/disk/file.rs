@@ -1,4 +1,4 @@
-//! A simulated file: its bytes as a list of pieces, and which of them would survive a power failure.
+//! A simulated file: its bytes as a list of appended pieces, and which of them would survive a power failure.
 //!
 //! A piece is the data of one append. The *live* file, which processes see, is a list of pieces. Most of them are
 //! stored in chunks that clones of a disk share, so writing to a clone copies only the last few pieces. All chunks but
@@ -32,14 +32,16 @@ pub(super) struct Piece {
 /// The contents of a simulated file.
 #[derive(Clone, Debug, Default)]
 pub struct File {
-    /// Full chunks of pieces.
+    /// The file's older pieces (the data of one append each), grouped into full chunks that clones of the disk share.
     sealed: Arc<Vec<Chunk>>,
-    /// The pieces after the full chunks. Empty only if the file is empty or a chunk was just sealed.
+    /// The file's latest pieces, which do not fill a chunk yet. Empty only if the file is empty or a chunk was just
+    /// filled.
     recent: Vec<Piece>,
     length: u64,
     common: u64,
     tail: Option<Arc<Vec<Piece>>>,
-    /// The unflushed truncations of durable data, each as its journal number and the resulting length.
+    /// The unflushed truncations of durable data, each as its sequence number in the file system journal and the
+    /// resulting file length.
     truncations: Vec<(u64, u64)>,
 }
 
@@ -48,7 +50,7 @@ impl Piece {
         self.start + self.extent.length()
     }
 
-    /// Returns the part of this piece between two file positions. The range must overlap the piece.
+    /// Returns the part of this [`Piece`] of a file between two file positions. The range must overlap the piece.
     fn part(&self, from: u64, to: u64) -> Piece {
         let (from, to) = (from.max(self.start), to.min(self.end()));
         if from == self.start && to == self.end() {
@@ -66,7 +68,7 @@ impl Piece {
         Piece { start: from, extent: Extent::plain(body), whole: false }
     }
 
-    /// Returns this piece at a different file position.
+    /// Returns this [`Piece`] of a file, moved to a different file position.
     fn moved(mut self, start: u64) -> Piece {
         self.start = start;
         self
@@ -79,20 +81,20 @@ impl File {
         self.length
     }
 
-    /// Returns the approximate memory use of the file: its bytes plus the overhead of each piece.
+    /// Returns the approximate memory use of the file: its bytes plus an overhead for each append.
     pub fn held(&self) -> u64 {
         let packed = (self.sealed.len().saturating_sub(1) * CHUNK) as u64;
         let loose = (self.sealed.len().min(1) * CHUNK + self.recent.len()) as u64;
         self.length + PACKED * packed + LOOSE * loose
     }
 
-    /// Appends one piece.
+    /// Appends data to the file, as one [`Piece`].
     pub fn append(&mut self, extent: Extent) {
         self.push(Piece { start: self.length, extent, whole: true });
     }
 
     fn push(&mut self, piece: Piece) {
-        debug_assert_eq!(piece.start, self.length, "pieces must be contiguous");
+        debug_assert_eq!(piece.start, self.length, "the pieces of a file must be contiguous");
         if piece.extent.length() == 0 {
             return;
         }
@@ -101,7 +103,8 @@ impl File {
         if self.recent.len() == CHUNK {
             let chunk = std::mem::replace(&mut self.recent, Vec::with_capacity(CHUNK));
             let sealed = Arc::make_mut(&mut self.sealed);
-            // Compress the previous chunk: reads are nearly always at the end of the file and rarely go back that far.
+            // Compress the file's previous chunk: reads are nearly always at the end of the file and rarely go back
+            // that far.
             if let Some(last) = sealed.last_mut() {
                 last.pack();
             }
@@ -109,7 +112,7 @@ impl File {
         }
     }
 
-    /// Returns the piece that contains `position`.
+    /// Returns the [`Piece`] (the data of one append) that contains the file position `position`.
     fn find(&self, position: u64) -> Option<Cow<'_, Piece>> {
         if position >= self.length {
             return None;
@@ -125,7 +128,7 @@ impl File {
         }
     }
 
-    /// Returns the piece that starts exactly at `position`, if it is complete as appended.
+    /// Returns the data of the append that starts exactly at `position`, if that data is still complete.
     pub fn extent(&self, position: u64) -> Option<Extent> {
         let piece = self.find(position)?;
         (piece.start == position && piece.whole).then(|| piece.into_owned().extent)
@@ -149,7 +152,7 @@ impl File {
         bytes.into()
     }
 
-    /// Removes everything from `length` on, and returns the removed pieces in file order.
+    /// Removes the file's data from position `length` on, and returns the removed pieces in file order.
     fn remove_from(&mut self, length: u64) -> Vec<Piece> {
         let mut removed = Vec::new();
         while self.length > length {
@@ -172,7 +175,8 @@ impl File {
         removed
     }
 
-    /// Removes everything from `length` on. Removed data that was durable stays durable until the next flush.
+    /// Removes the file's data from position `length` on. Removed data that was durable stays durable until the next
+    /// flush.
     fn remove_keeping_durable(&mut self, length: u64) -> Vec<Piece> {
         let removed = self.remove_from(length);
         if length < self.common {
@@ -188,8 +192,9 @@ impl File {
         removed
     }
 
-    /// Truncates the file to `length` bytes; a greater length changes nothing. `number` is the operation's journal
-    /// number. Returns whether durable data was removed, in which case the journal must record the truncation.
+    /// Truncates the file to `length` bytes; a greater length changes nothing. `number` is the operation's sequence
+    /// number in the file system journal. Returns whether durable data was removed, in which case the journal must
+    /// record the truncation.
     pub fn truncate(&mut self, length: u64, number: u64) -> bool {
         if length >= self.length {
             return false;
@@ -201,7 +206,8 @@ impl File {
         self.tail.is_some()
     }
 
-    /// Commits the truncations whose journal number is below `number`. The data that they removed is lost permanently.
+    /// Makes the file's truncations durable whose sequence number in the file system journal is below `number`. The
+    /// data that they removed is lost permanently.
     pub fn commit_truncations(&mut self, number: u64) {
         let committed = self
             .truncations
@@ -219,7 +225,7 @@ impl File {
         self.tail = (!left.is_empty()).then(|| Arc::new(left));
     }
 
-    /// Returns the journal numbers of the truncations that are not durable yet.
+    /// Returns the sequence numbers, in the file system journal, of the file's truncations that are not durable yet.
     pub fn truncations(&self) -> impl Iterator<Item = u64> {
         self.truncations.iter().map(|truncation| truncation.0)
     }
@@ -243,14 +249,14 @@ impl File {
         }
     }
 
-    /// Makes the live file durable.
+    /// Makes the file's current contents durable.
     pub fn flush(&mut self) {
         self.common = self.length;
         self.tail = None;
         self.truncations.clear();
     }
 
-    /// Returns whether the durable file equals the live file.
+    /// Returns whether the file's current contents are all durable.
     pub fn is_flushed(&self) -> bool {
         self.common == self.length && self.tail.is_none()
     }
@@ -359,14 +365,14 @@ impl File {
         self.flush();
     }
 
-    /// Returns the pieces after the prefix that the live and the durable file share.
+    /// Returns the unflushed data: the pieces after the prefix that the file's current and durable contents share.
     fn unflushed(&self) -> Vec<Piece> {
         let sealed = self.sealed.iter().filter(|chunk| chunk.end() > self.common);
         let pieces = sealed.map(Chunk::pieces).chain([Cow::Borrowed(&self.recent[..])]);
         pieces.flat_map(Cow::into_owned).filter(|piece| piece.start >= self.common).collect()
     }
 
-    /// Appends the first `kept` bytes of a piece.
+    /// Appends only the first `kept` bytes of a [`Piece`], to simulate a torn write.
     fn push_torn(&mut self, piece: &Piece, kept: u64) {
         if kept > 0 {
             let start = self.length;

@@ -53,7 +53,8 @@ struct Slot {
     file: File,
     /// The time since which the file has had unflushed changes, if it has any.
     dirty_since: Time,
-    /// The journal number of the file's last truncation, or 0 if there was none since the last write-back.
+    /// The sequence number, in the file system journal, of the file's last truncation. 0 if there was none since the
+    /// last write-back.
     truncated: u64,
     /// The process incarnation that has the file open, or 0 if the file is closed.
     opened_in: u32,
@@ -61,11 +62,11 @@ struct Slot {
     unreadable: bool,
 }
 
-/// A truncation that removed durable data.
+/// A file truncation that removed durable data.
 #[derive(Copy, Clone, Debug)]
 struct Truncation {
     slot: u32,
-    /// The journal number of the truncation.
+    /// The truncation's sequence number in the file system journal.
     number: u64,
     at: Time,
 }
@@ -76,7 +77,7 @@ pub struct SimDisk {
     slots: Arc<Vec<Arc<Slot>>>,
     tree: Arc<Tree>,
     free: Vec<u32>,
-    /// The truncations of durable data since the journal was last committed.
+    /// The truncations of durable data since the file system journal was last committed.
     truncations: Vec<Truncation>,
     write_back: WriteBack,
     /// An upper bound on the number of files that became closed and unlinked since such files were last freed.
@@ -120,7 +121,7 @@ impl SimDisk {
         }
     }
 
-    /// Returns this disk with a different journal mode.
+    /// Returns this disk with a different mode of the file system journal, which decides what a flush makes durable.
     pub fn with_journal(mut self, journal: Journal) -> SimDisk {
         self.journal = journal;
         self
@@ -149,7 +150,7 @@ impl SimDisk {
         self.flush_cost = cost;
     }
 
-    /// Returns the number of file slots allocated so far.
+    /// Returns the number of entries allocated so far in the disk's file table.
     pub fn files(&self) -> u64 {
         self.slots.len() as u64
     }
@@ -159,7 +160,7 @@ impl SimDisk {
         self.slots.iter().map(|slot| slot.file.held()).sum()
     }
 
-    /// Returns the time cost of the operations since the previous call, and resets it.
+    /// Returns the virtual time that disk operations have taken since the previous call, and resets that sum.
     pub fn take_cost(&mut self) -> Micros {
         Micros(std::mem::take(&mut self.cost))
     }
@@ -215,7 +216,7 @@ impl SimDisk {
             let file = &mut Arc::make_mut(slot).file;
             file.commit_truncations(journal.unwrap_or(0));
             match survives {
-                // Data written after a truncation cannot survive unless the truncation does.
+                // Data written after a file truncation survives the power failure only if the truncation does.
                 _ if journal.is_some() && file.truncations().next().is_some() => file.lose_all(),
                 Survives::Nothing => file.lose_all(),
                 Survives::SomePrefix => file.lose_suffix(draw),
@@ -227,7 +228,8 @@ impl SimDisk {
         self.end_of_life();
     }
 
-    /// Chooses how much of the uncommitted journal survives a power failure: the operations below the returned number.
+    /// Chooses how much of the uncommitted file system journal survives a power failure. The operations with a sequence
+    /// number below the result survive.
     fn journal_left(&self, survives: Survives, draw: &mut dyn FnMut() -> u64) -> u64 {
         let truncations = self
             .truncations
@@ -246,7 +248,7 @@ impl SimDisk {
         }
     }
 
-    /// Injects a fault. Returns false if the file or byte that it names does not exist.
+    /// Injects a disk fault. Returns false if the file or byte that the fault names does not exist.
     pub fn fault(&mut self, fault: DiskFault) -> bool {
         match fault {
             DiskFault::Broken(broken) => self.broken = broken,
@@ -299,7 +301,8 @@ impl SimDisk {
         Some(file.read(0, file.length() as usize))
     }
 
-    /// Returns a copy for `kafka::log::inspect`, with read faults cleared and a new incarnation number.
+    /// Returns a copy of the disk from which `kafka::log::inspect` can read logs: read faults are cleared, and the
+    /// incarnation number is new.
     pub fn to_look_at(&self) -> SimDisk {
         let mut copy = self.clone();
         copy.broken = false;
@@ -335,7 +338,7 @@ impl SimDisk {
         FileId(self.life << 24 | slot)
     }
 
-    /// Returns the slot of an open file, or `None` if the file was closed or the disk was wiped.
+    /// Returns the index of an open file in the file table, or `None` if the file was closed or the disk was wiped.
     ///
     /// # Panics
     /// If the file id belongs to an earlier incarnation of the process, which is a bug in the node.
@@ -382,7 +385,7 @@ impl SimDisk {
         }
     }
 
-    /// Makes the journal entries below `number` durable.
+    /// Makes the entries of the file system journal with a sequence number below `number` durable.
     fn commit_before(&mut self, number: u64) {
         if self.tree.has_pending() {
             Arc::make_mut(&mut self.tree).flush_before(number);
@@ -429,7 +432,7 @@ impl SimDisk {
         })
     }
 
-    /// Counts files that may have become unused, and frees the unused files once there are enough of them.
+    /// Counts files that may have become closed and unlinked, and frees such files once there are enough of them.
     fn may_be_garbage(&mut self, files: u32) {
         self.garbage += files;
         if self.garbage > GARBAGE.max(self.slots.len() as u32 / PART) {
@@ -462,7 +465,8 @@ impl SimDisk {
         }
     }
 
-    /// With an ordered journal, commits every name and truncation, as any flush does.
+    /// If the file system has an ordered journal, makes every directory operation and truncation durable, as any flush
+    /// does.
     fn commit_journal(&mut self) {
         if self.journal != Journal::InOrder {
             return;

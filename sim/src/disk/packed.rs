@@ -1,4 +1,5 @@
-//! Chunks of a file's pieces, shared between clones of a disk.
+//! Compressed storage for simulated files. A *piece* is the data of one append, and a *chunk* is a group of consecutive
+//! pieces that clones of a disk share.
 //!
 //! A piece of a log is a header and a body, and replicas share the bodies. For a small batch the overhead exceeds the
 //! data, and a long run holds millions of batches. A chunk of small batches is therefore packed once the next chunk is
@@ -18,26 +19,29 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The number of pieces in a chunk. It is small, because the last pieces of every file stay unpacked until they fill a
-/// chunk, and because reading one piece unpacks its whole chunk.
+/// The number of pieces (appends to a file) that are stored together as a chunk. It is small, because the last pieces
+/// of every file stay uncompressed until they fill a chunk, and because reading one piece decompresses its whole chunk.
 pub(super) const CHUNK: usize = 16;
 
-/// The memory overhead of an unpacked piece, in bytes, excluding its body.
+/// The memory overhead in bytes of one uncompressed [`Piece`] of a file, excluding its body.
 pub(super) const LOOSE: u64 = 128;
 
-/// The memory overhead of a packed piece, in bytes.
+/// The memory overhead in bytes of one [`Piece`] of a file in a compressed chunk.
 pub(super) const PACKED: u64 = 8;
 
-/// The maximum average piece size for packing a chunk as a whole, since reading one piece unpacks all of them.
+/// A chunk of a file is compressed as a whole only if its pieces average at most this many bytes, since reading one
+/// piece decompresses all of them.
 const SMALL: u64 = 512;
 
-/// From this file position on, large pieces are compressed individually ([`super::shrunk`]). Most files are shorter.
+/// From this file position on, the data of each large append is compressed separately ([`super::shrunk`]). Most files
+/// are shorter.
 const LONG: u64 = 512 * 1024;
 
-/// The fastest codec is enough: packed data is rarely read again, and one producer's batches are very similar.
+/// The codec for chunks of simulated files. The fastest is enough: the data is rarely read again, and one producer's
+/// batches are very similar.
 const COMPRESSION: CompressionType = CompressionType::Snappy;
 
-/// [`CHUNK`] consecutive pieces of a file.
+/// A section of a file that holds the data of [`CHUNK`] consecutive appends (pieces).
 #[derive(Clone, Debug)]
 pub(super) enum Chunk {
     Loose(Arc<Vec<Piece>>),
@@ -53,10 +57,10 @@ pub(super) struct Packed {
     marks: Box<[Mark]>,
 }
 
-/// The metadata of a piece in a packed chunk.
+/// The metadata of one [`Piece`] (the data of one append) in a compressed chunk of a file.
 #[derive(PartialEq, Debug)]
 struct Mark {
-    /// The position of the piece within the chunk.
+    /// The byte position of the [`Piece`] within its chunk of the file.
     start: u32,
     header_length: u8,
     whole: bool,
@@ -85,7 +89,7 @@ impl Chunk {
         }
     }
 
-    /// Returns the piece that contains a file position, which must lie in this chunk.
+    /// Returns the [`Piece`] (the data of one append) that contains a file position, which must lie in this chunk.
     pub fn find(&self, position: u64) -> Cow<'_, Piece> {
         match self {
             Chunk::Loose(pieces) => Cow::Borrowed(find(pieces, position)),
@@ -101,7 +105,7 @@ impl Chunk {
         }
     }
 
-    /// Returns all pieces of the chunk, unpacked.
+    /// Returns every [`Piece`] in this chunk of the file, decompressed.
     pub fn pieces(&self) -> Cow<'_, [Piece]> {
         match self {
             Chunk::Loose(pieces) => Cow::Borrowed(pieces),
@@ -110,7 +114,7 @@ impl Chunk {
         }
     }
 
-    /// Unpacks the chunk and returns its pieces for modification.
+    /// Decompresses this chunk of the file, and returns its pieces for modification.
     pub fn loosen(&mut self) -> &mut Vec<Piece> {
         if let Cow::Owned(pieces) = self.pieces() {
             *self = Chunk::new(pieces);
@@ -121,7 +125,7 @@ impl Chunk {
         }
     }
 
-    /// Compresses the chunk if its pieces are small or it lies far into the file.
+    /// Compresses this chunk of the file if its pieces are small, or if it starts at a high file position.
     pub fn pack(&mut self) {
         let Chunk::Loose(pieces) = self else { return };
         let (start, length) =
@@ -151,15 +155,16 @@ pub(super) fn find(pieces: &[Piece], position: u64) -> &Piece {
 }
 
 thread_local! {
-    /// The pool for all disks on this thread. Sharing a chunk between disks has no observable effect.
+    /// The compressed file chunks of all simulated disks on this thread. Sharing a chunk between disks has no
+    /// observable effect.
     static POOL: RefCell<Pool> = RefCell::default();
 }
 
-/// The packed chunks that are in use, keyed by the hash of their bytes.
+/// The compressed file chunks that are in use, keyed by the hash of their bytes so that replicas can share them.
 #[derive(Default)]
 struct Pool {
     known: BTreeMap<u64, Weak<Packed>>,
-    /// The size of `known` at which the entries of dropped chunks are removed.
+    /// When the map `known` reaches this size, the entries of chunks that no file uses any more are removed.
     full: usize,
 }
 
@@ -192,7 +197,7 @@ impl Packed {
         COMPRESSION.decompress(&self.compressed).expect("a packed chunk holds valid compressed data").into()
     }
 
-    /// Returns the piece with index `number`, as a slice of the chunk's decompressed `bytes`.
+    /// Returns the [`Piece`] with index `number`, as a slice of the chunk's decompressed `bytes`.
     fn piece(&self, number: usize, bytes: &Bytes) -> Piece {
         let mark = &self.marks[number];
         let end = self.marks.get(number + 1).map_or(bytes.len(), |next| next.start as usize);

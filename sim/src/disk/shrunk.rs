@@ -1,5 +1,5 @@
-//! Chunks of large pieces in a long file. Each body is compressed separately, so that it can be read without the
-//! others.
+//! Compresses the large record batches of a long simulated file. Each batch body is compressed separately, so that it
+//! can be read without the others.
 //!
 //! The first access to fresh memory is slow, especially in a virtual machine, so compressing a workload's data is
 //! faster than keeping it uncompressed. Replicas share batch bodies and fill the same chunk at nearly the same time.
@@ -13,32 +13,35 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The maximum number of recently compressed chunks that are kept for other replicas to reuse.
+/// The maximum number of recently compressed file chunks that are kept for other replicas to reuse.
 const WAITING: usize = 64;
 
-/// Pieces with compressed bodies.
+/// A chunk of a file in which the body of each [`Piece`] is compressed separately.
 #[derive(Debug)]
 pub(super) struct Shrunk {
     pieces: Vec<Piece>,
     end: u64,
 }
 
-/// A chunk before and after compression. Holding the original bodies keeps their addresses from being reused.
+/// A chunk of a file before and after compression. Holding the original batch bodies keeps their memory addresses from
+/// being reused.
 struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,
 }
 
 thread_local! {
-    /// The recent chunks of all disks on this thread. Sharing a chunk between disks has no observable effect.
+    /// The recently compressed file chunks of all disks on this thread. Sharing a chunk between disks has no observable
+    /// effect.
     static RECENT: RefCell<VecDeque<Recent>> = RefCell::default();
 }
 
 impl Shrunk {
-    /// Compresses consecutive pieces, or reuses the chunk that another replica made from the same pieces.
+    /// Compresses consecutive pieces of a file, or reuses the chunk that another replica made from the same pieces.
     pub fn of(loose: Arc<Vec<Piece>>) -> Arc<Shrunk> {
         RECENT.with_borrow_mut(|recent| {
-            // Drop the entries whose bodies no other replica holds, because they cannot be requested again.
+            // Drop the cached chunks whose batch bodies no other replica holds, because no replica can request them
+            // again.
             recent.retain(|known| {
                 Arc::strong_count(&known.loose) > 1 || !known.loose[0].extent.body.is_unique()
             });
@@ -75,12 +78,12 @@ impl Shrunk {
         self.end
     }
 
-    /// Returns the piece that contains a file position, which must lie in this chunk.
+    /// Returns the [`Piece`] (the data of one append) that contains a file position, which must lie in this chunk.
     pub fn find(&self, position: u64) -> Piece {
         restored(super::packed::find(&self.pieces, position))
     }
 
-    /// Returns all pieces of the chunk, decompressed.
+    /// Returns every [`Piece`] in this chunk of the file, decompressed.
     pub fn pieces(&self) -> Vec<Piece> {
         self.pieces.iter().map(restored).collect()
     }
@@ -88,7 +91,10 @@ impl Shrunk {
 
 fn restored(piece: &Piece) -> Piece {
     with_body(piece, |body| {
-        Decoder::new().decompress_vec(body).expect("a shrunk piece holds valid compressed data").into()
+        Decoder::new()
+            .decompress_vec(body)
+            .expect("a compressed piece of a file holds valid compressed data")
+            .into()
     })
 }
 
@@ -96,7 +102,7 @@ fn with_body(piece: &Piece, change: impl FnOnce(&[u8]) -> Bytes) -> Piece {
     Piece { extent: Extent { body: change(&piece.extent.body), ..piece.extent }, ..*piece }
 }
 
-/// Returns whether two lists of pieces share the same bodies in memory, with equal headers and positions.
+/// Returns whether two lists of file pieces share the same batch bodies in memory, with equal headers and positions.
 fn are_same(some: &[Piece], others: &[Piece]) -> bool {
     let is_same = |(one, other): (&Piece, &Piece)| {
         std::ptr::eq::<[u8]>(&*one.extent.body, &*other.extent.body)

@@ -21,19 +21,21 @@ enum Operation {
 struct Directory {
     live: Arc<Entries>,
     durable: Arc<Entries>,
-    /// The operations that are not durable yet, each with its journal number and time.
+    /// The directory's operations that are not durable yet, each with its time and its sequence number in the file
+    /// system journal.
     pending: Vec<(u64, Time, Operation)>,
-    /// Whether a fault removed a file, so that replaying `pending` on `durable` may not produce `live`.
+    /// Whether a fault removed a file from the directory, so that replaying `pending` on `durable` may not produce
+    /// `live`.
     has_lost: bool,
 }
 
-/// All directories. Number 0 is `/`.
+/// All directories of a disk. The directory with index 0 is `/`.
 #[derive(Clone, Debug)]
 pub struct Tree {
     directories: Vec<Arc<Directory>>,
-    /// Directories with pending operations.
+    /// The directories that have operations that are not durable yet.
     changed: BTreeSet<u32>,
-    /// The number of journal operations so far, including file truncations.
+    /// The number of operations in the file system journal so far, including file truncations.
     operations: u64,
 }
 
@@ -68,7 +70,7 @@ fn split(path: &str) -> Option<(&str, &str)> {
 }
 
 impl Tree {
-    /// Returns the entry that a path refers to.
+    /// Returns the file or directory that a path refers to.
     pub fn resolve(&self, path: &str) -> Option<Entry> {
         let (mut entry, mut rest) = (Entry::Directory(0), path);
         while !rest.is_empty() {
@@ -90,7 +92,7 @@ impl Tree {
         }
     }
 
-    /// Assigns the next journal number to an operation.
+    /// Assigns the next sequence number in the file system journal to an operation.
     pub fn count_operation(&mut self) -> u64 {
         self.operations += 1;
         self.operations
@@ -104,7 +106,7 @@ impl Tree {
         self.changed.insert(directory);
     }
 
-    /// Adds an entry under an unused name. The parent directory must exist.
+    /// Adds a file or directory at a path that is not in use. The parent directory must exist.
     pub fn link(&mut self, path: &str, entry: Entry, now: Time) -> Result<(), DiskError> {
         let (parent, name) = split(path).ok_or(DiskError::NotFound)?;
         let parent = self.directory(parent)?;
@@ -120,7 +122,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Removes a name and returns the entry that it referred to.
+    /// Unlinks a path, and returns the file or directory that it referred to.
     pub fn unlink(&mut self, path: &str, now: Time) -> Result<Entry, DiskError> {
         let entry = self.resolve(path).ok_or(DiskError::NotFound)?;
         let (parent, name) = split(path).ok_or(DiskError::NotFound)?;
@@ -129,7 +131,7 @@ impl Tree {
         Ok(entry)
     }
 
-    /// Renames an entry, replacing any file with the new name.
+    /// Renames a file or directory, replacing any file with the new name.
     pub fn rename(&mut self, from: &str, to: &str, now: Time) -> Result<(), DiskError> {
         let (old_parent, old_name) = split(from).ok_or(DiskError::NotFound)?;
         let (new_parent, new_name) = split(to).ok_or(DiskError::NotFound)?;
@@ -162,19 +164,19 @@ impl Tree {
         Ok(())
     }
 
-    /// Returns whether any operation is not durable yet.
+    /// Returns whether any directory operation is not durable yet.
     pub fn has_pending(&self) -> bool {
         !self.changed.is_empty()
     }
 
-    /// Makes every entry durable.
+    /// Makes the entries of every directory durable.
     pub fn flush_all(&mut self) {
         while let Some(number) = self.changed.first().copied() {
             self.commit(number);
         }
     }
 
-    /// Makes the operations with a journal number below `operation` durable.
+    /// Makes the directory operations durable whose sequence number in the file system journal is below `operation`.
     pub fn flush_before(&mut self, operation: u64) {
         for number in self.changed.clone() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);
@@ -201,7 +203,8 @@ impl Tree {
         }
     }
 
-    /// Removes a file from both the live and the durable entries. Returns false if there is no such file.
+    /// Removes a file from both the current and the durable entries of its directory. Returns false if there is no such
+    /// file.
     pub fn lose(&mut self, path: &str) -> bool {
         let Some(Entry::File(_)) = self.resolve(path) else { return false };
         let Some((parent, name)) = split(path) else { return false };
@@ -218,7 +221,7 @@ impl Tree {
         true
     }
 
-    /// Returns the journal number and time of every pending operation.
+    /// Returns the journal sequence number and the time of every directory operation that is not durable yet.
     pub fn pending(&self) -> impl Iterator<Item = (u64, Time)> {
         let directories = self.changed.iter().map(|number| &self.directories[*number as usize]);
         directories.flat_map(|directory| directory.pending.iter().map(|(number, at, _)| (*number, *at)))
@@ -240,7 +243,8 @@ impl Tree {
         }
     }
 
-    /// Returns for each of `slots` file slots whether the file has a live, durable or pending name.
+    /// Returns, for each of the `slots` entries of the file table, whether the file has a name: currently, durably, or
+    /// in an unflushed directory operation.
     pub fn named_files(&self, slots: usize) -> Vec<bool> {
         let mut files = vec![false; slots];
         let mut seen = vec![false; self.directories.len()];
@@ -265,7 +269,7 @@ impl Tree {
         files
     }
 
-    /// Returns the path and slot of every live file, sorted by path.
+    /// Returns the path and the file table index of every file that currently exists, sorted by path.
     pub fn files(&self) -> Vec<(String, u32)> {
         let mut found = Vec::new();
         self.collect("", 0, &mut found);
@@ -273,7 +277,7 @@ impl Tree {
         found
     }
 
-    /// Returns the slots of the live files below a directory.
+    /// Returns the file table indexes of the files that currently exist below a directory.
     pub fn files_below(&self, path: &str) -> Vec<u32> {
         let mut found = Vec::new();
         if let Ok(number) = self.directory(path) {

@@ -25,7 +25,8 @@ pub struct WriteBack {
     pub now: Time,
     /// How long data stays dirty before it is written back. `None` disables write-back.
     pub after: Option<Micros>,
-    /// The time of any one write-back check, which sets the phase of all checks.
+    /// The time of any one of the periodic write-back checks. All other checks are a multiple of the interval away from
+    /// it.
     pub a_look: Time,
 }
 
@@ -33,7 +34,7 @@ impl WriteBack {
     /// Returns whether data that became dirty at `since` has been written back.
     #[inline]
     pub fn is_over(&self, since: Time) -> bool {
-        // The write-back happens at the first check at which the data is old enough.
+        // The operating system writes the data back at the first periodic check at which the data is old enough.
         let written = |old: Time| (old - Micros(1)).next_in_step(self.a_look, LOOKS_EVERY);
         let old = self.after.map(|after| since + after);
         old.is_some_and(|old| old <= self.now && written(old) <= self.now)

@@ -1,10 +1,10 @@
 //! A pool that reuses the boxes of delivered messages for new messages. A box that was just read is still in the CPU
 //! cache.
 
-/// The maximum number of spare boxes: about as many messages as one step sends.
+/// The maximum number of spare boxes in the pool: about as many messages as a process sends when it handles one input.
 const KEPT: usize = 8;
 
-/// A pool of spare boxes. Their contents are placeholders.
+/// A pool of spare boxes to reuse for messages. Their contents are placeholders.
 pub(crate) struct Boxes<T>(Vec<Box<T>>);
 
 impl<T> Default for Boxes<T> {
@@ -13,7 +13,7 @@ impl<T> Default for Boxes<T> {
     }
 }
 
-// Spare boxes are not simulation state, so a fork starts with an empty pool.
+// Spare boxes are not simulation state, so a clone of the simulation starts with an empty pool.
 impl<T> Clone for Boxes<T> {
     fn clone(&self) -> Self {
         Boxes::default()

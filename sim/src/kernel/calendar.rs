@@ -1,20 +1,21 @@
-//! Commands that are scheduled in advance, such as the sends of a workload.
+//! Commands to nodes that are scheduled in advance, such as a workload's `send()` calls.
 //!
-//! A workload can have tens of thousands of commands, which a fork of the world must not copy. They are therefore kept
-//! outside the event queue, in a sorted list that all forks share through an `Arc`. Each world has its own cursor.
+//! A workload can have tens of thousands of commands, which a fork (clone) of the simulation must not copy. They are
+//! therefore kept outside the event queue, in a sorted list that all forks share through an `Arc`. Each fork has its
+//! own cursor into the list.
 
 use crate::kernel::queue::Key;
 use kafka::command::Command;
 use kafka::ids::NodeId;
 use std::sync::Arc;
 
-/// Scheduled commands, in total order.
+/// The commands that are scheduled for nodes, in the order in which they will run.
 #[derive(Clone, Default)]
 pub struct Calendar {
     entries: Arc<Vec<Entry>>,
-    /// The cursor: the number of entries that have been taken.
+    /// The cursor into the list of scheduled commands: the number of commands that have been taken.
     done: usize,
-    /// The key of the entry at the cursor, if there is one.
+    /// The sort key (time and order) of the next scheduled command, if there is one.
     next: Option<Key>,
 }
 
@@ -26,7 +27,7 @@ struct Entry {
 }
 
 impl Calendar {
-    /// Adds a command. Adding commands in time order is cheapest.
+    /// Schedules a command for a node. Adding commands in time order is cheapest.
     pub fn add(&mut self, key: Key, node: NodeId, command: Command) {
         let entries = Arc::make_mut(&mut self.entries);
         if self.done == entries.len() {
@@ -44,12 +45,12 @@ impl Calendar {
         self.next = Some(entries[self.done].key);
     }
 
-    /// The key of the next command, or [`Key::NEVER`].
+    /// The sort key (time and order) of the next scheduled command, or [`Key::NEVER`] if there is none.
     pub fn next(&self) -> Key {
         self.next.unwrap_or(Key::NEVER)
     }
 
-    /// Takes the next command. The command is cloned if a fork shares the list, and moved otherwise.
+    /// Takes the next scheduled command. It is cloned if a fork of the simulation shares the list, and moved otherwise.
     pub fn pop(&mut self) -> Option<(NodeId, Command)> {
         self.next?;
         let taken = match Arc::get_mut(&mut self.entries) {

@@ -1,20 +1,23 @@
-//! Change counters for the parts of a world. An observer can skip its check until a part that it reads has changed.
+//! Counts how often each part of the cluster state (roles, logs, send results) has changed. Code that evaluates a
+//! condition after every event can skip the evaluation until a part that it reads has changed.
 
 use crate::world::facts::Observed;
 use kafka::command::Delivery;
 
-/// The number of events that changed each part of the world.
+/// The number of events that changed each part of the cluster state: roles, logs and send results.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct Changes {
-    /// Changes to a process's status or role, to a replica's role, epoch or ISR, or to any znode.
+    /// The number of events that changed a process's status or role, a replica's role, leader epoch or ISR, or any
+    /// znode.
     pub roles: u64,
-    /// Changes to any state of a replica.
+    /// The number of events that changed any state of a replica.
     logs: u64,
-    /// Send results (acknowledged or failed) that were reported to applications.
+    /// The number of send results (acknowledged or failed) that producers reported to their applications.
     answers: u64,
 }
 
-/// The parts of the world that an observer reads in addition to roles.
+/// Which parts of the cluster state a condition reads: logs, send results, or both. Changes to the roles of processes
+/// and replicas always count.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LooksAt {
     pub logs: bool,
@@ -31,7 +34,8 @@ impl LooksAt {
 }
 
 impl Changes {
-    /// Counts the changes of one event. `has_turned` is true if a replica's role, epoch or ISR may have changed.
+    /// Updates the counters after one event. `has_turned` is true if a replica's role, leader epoch or ISR may have
+    /// changed.
     #[inline]
     pub fn count(&mut self, observed: &Observed<'_>, has_turned: bool) {
         self.roles += u64::from(has_turned || !observed.lives.is_empty());
@@ -41,7 +45,7 @@ impl Changes {
         }
     }
 
-    /// Returns a number that increases whenever one of the parts in `looks_at` changes.
+    /// Returns a number that increases whenever a part of the cluster state that `looks_at` selects changes.
     #[inline]
     pub fn of(&self, looks_at: LooksAt) -> u64 {
         self.roles + self.logs * u64::from(looks_at.logs) + self.answers * u64::from(looks_at.answers)

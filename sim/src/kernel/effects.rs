@@ -1,4 +1,4 @@
-//! Applies the effects of a step in order, and reports them to the recorder.
+//! Applies the effects of a process's step, such as sending a message, in order, and reports them to the recorder.
 
 use super::probe::Chore;
 use super::{Kernel, Pending};
@@ -38,7 +38,8 @@ fn connect_timeout(slot: &NodeSlot) -> Micros {
 }
 
 impl World {
-    /// Applies one effect of the event `id`. Any message that it sends leaves at the time `leaves`.
+    /// Applies one effect, such as sending a message, that a process requested in the event `id`. A message leaves at
+    /// the time `leaves`.
     #[inline]
     pub(super) fn apply_effect(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Kernel { network, scheduler, .. } = &mut self.kernel;
@@ -164,7 +165,7 @@ impl World {
         self.kernel.scratch.deliveries.push((node, delivery));
     }
 
-    /// Adds work that a node's own step produced to that node's inbox.
+    /// Adds work to a node's inbox that results from that node's own action.
     fn push_to_inbox(&mut self, node: NodeId, cause: EventId, at: Time, work: Work) {
         self.kernel.machines[usize::from(node.0)].inbox.push_back(Item { at, cause, work });
     }
@@ -193,7 +194,7 @@ impl World {
         self.life_event(id, node, how, exit);
     }
 
-    /// Reports a lifecycle event of a process or its machine to the checkers and the recorder.
+    /// Reports a lifecycle event, such as a process start or a power failure, to the checkers and the recorder.
     pub(crate) fn life_event(&mut self, id: EventId, node: NodeId, how: LifeEvent, exit: Option<ExitReason>) {
         self.kernel.scratch.lives.push((node, how));
         if self.is_watched() {
@@ -201,8 +202,8 @@ impl World {
         }
     }
 
-    /// Reports a fact about the current event to the recorder and the metrics. Not inlined, because most runs do not
-    /// record.
+    /// Reports a [`Fact`], such as a sent message or a command, to the event recorder and the metrics. Not inlined,
+    /// because most runs do not record events.
     #[cold]
     #[inline(never)]
     pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
@@ -219,7 +220,7 @@ impl World {
         self.kernel.turns_to(Chore::Kernel);
     }
 
-    /// Reports the outcome of a packet to the recorder, if the packet is a request or a response.
+    /// Reports to the event recorder what happened to a packet, if the packet is a request or a response.
     pub(crate) fn record_packet(
         &mut self,
         id: ConnectionId,
@@ -247,7 +248,7 @@ impl World {
     }
 }
 
-/// Returns the fact to record for a request or response packet, or `None` for any other packet.
+/// Describes a request or response packet as a [`Fact`] for the event recorder. Returns `None` for any other packet.
 pub(crate) fn packet_fact(
     packet: &Packet,
     to: NodeId,
@@ -263,7 +264,8 @@ pub(crate) fn packet_fact(
     }
 }
 
-/// Returns the events to record when a message is sent: `Sent`, then `Held` or `Lost` if the verdict says so.
+/// Returns what to record when a message is sent: `Sent`, then `Held` or `Lost` if an injected fault holds or drops the
+/// message.
 fn send_events(verdict: Verdict) -> impl Iterator<Item = MessageEvent> {
     let second = match verdict {
         Verdict::Send | Verdict::Late(_) => None,

@@ -3,7 +3,7 @@
 //! one place.
 //!
 //! Lists are prefixed with their length and options with a tag, so that no two messages have the same encoding. Small
-//! fields share a word. Variant numbers are assigned here, not by the compiler.
+//! fields share a 64-bit word. The numbers of enum variants are assigned here, not by the compiler.
 
 mod commands;
 mod groups;
@@ -32,7 +32,8 @@ use kafka::time::Time;
 pub enum EventKind {
     /// A process started.
     Start = 1,
-    /// A process's deadline passed. The detail is the number of busy-loop iterations that the event represents.
+    /// A process woke up at its deadline. The header's `detail` is the number of busy-loop iterations that the event
+    /// represents.
     Wake = 2,
     /// A process received a command.
     Command = 3,
@@ -40,13 +41,13 @@ pub enum EventKind {
     Request = 4,
     /// A process received a response.
     Response = 5,
-    /// A call failed without a response.
+    /// A request failed without a response.
     NoAnswer = 6,
-    /// A channel was connected.
+    /// A connection that the process was opening was established.
     Connected = 7,
-    /// A channel could not be connected.
+    /// A connection attempt of the process failed.
     ConnectFailed = 8,
-    /// A channel was disconnected.
+    /// A connection that the process had opened was lost.
     ChannelLost = 9,
     /// A process received a ZooKeeper watch event.
     Pushed = 10,
@@ -54,7 +55,7 @@ pub enum EventKind {
     PeerGone = 11,
     /// A machine handled a TCP control packet, such as a SYN, without its process.
     Handshake = 12,
-    /// A fault was injected. The kind of fault is hashed next.
+    /// A fault was injected. The kind of fault is hashed after the event's header.
     Fault = 13,
 }
 
@@ -67,7 +68,7 @@ pub fn event(hash: &mut RunningHash, kind: EventKind, node: NodeId, at: Time, de
     hash.put_all([at.0, kind as u64 | u64::from(node.0) << 8 | u64::from(detail) << 32]);
 }
 
-/// Hashes a channel and the peer at its other end.
+/// Hashes which of a node's connections is meant: its [`Channel`] and the peer at the other end.
 #[inline]
 pub fn channel(hash: &mut RunningHash, peer: NodeId, channel: Channel) {
     let (kind, number) = match channel {
@@ -310,13 +311,14 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                     let aborted = fetched.aborted.iter();
                     aborted.for_each(|one| hash.put_all([one.producer_id as u64, one.first_offset.0 as u64]));
                 }
-                // The current leader is set only for the metadata log and for rejected consumer fetches (KIP-951).
+                // A fetch response names the current leader only for the metadata log and for rejected consumer fetches
+                // (KIP-951).
                 if let Some(current) = fetched.current_leader {
                     hash.put_two(current.leader.map_or(NONE, |broker| broker.0), current.epoch.0);
                 }
                 fetched.records.iter().for_each(|batch| record_batch(hash, batch));
             }
-            // Partial batches are rare: they occur only for a consumer that lags far behind.
+            // Partial batches in a fetch response are rare: they occur only for a consumer that lags far behind.
             if fetch.cut_off > 0 {
                 hash.put(fetch.cut_off);
             }
@@ -472,7 +474,7 @@ pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
     hash.put_bytes(event.path.as_bytes());
 }
 
-/// Encodes `None` in a four-byte field. No id or epoch has this value.
+/// The value that represents `None` in a four-byte field of the hash input. No id or epoch has this value.
 const NONE: i32 = i32::MIN;
 
 /// Hashes a message that has no hand-written encoding by its `Debug` text, which has the API's name and every field and
@@ -513,7 +515,8 @@ fn option(hash: &mut RunningHash, value: Option<i64>) {
 
 /// Hashes a node id together with a 128-bit id, such as the node's directory id or incarnation id.
 fn with_id(hash: &mut RunningHash, node: BrokerId, id: u128) {
-    // Keep this a single call: the hash depends on where blocks end, and `put_all` never splits its words.
+    // Keep this a single call. The hash depends on how its input is divided into blocks, and `put_all` puts all its
+    // words in one block.
     hash.put_all([node.0 as u64, id as u64, (id >> 64) as u64]);
 }
 

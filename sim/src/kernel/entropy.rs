@@ -1,9 +1,10 @@
-//! Keyed randomness: each random value is addressed by what it is for, and is never drawn from a shared sequence.
+//! Keyed randomness: each random value is computed from the seed and from what the value is for. No value is drawn from
+//! a shared sequence.
 //!
-//! ChaCha8, keyed with the trial's seed, is used as a random-access table of 2^64 streams of 2^64 blocks. A stream
-//! belongs to a link, or to a node, its incarnation and a purpose. The position in the stream is the send time or the
-//! number of the draw. An extra message therefore changes no other draw, and a forked world draws the same values as
-//! the original.
+//! ChaCha8, keyed with the run's seed, is used as a random-access table of 2^64 streams of 2^64 blocks. A stream
+//! belongs to a network link, or to a node, its incarnation and a purpose. The position in the stream is the send time,
+//! or the number of values drawn before. An extra message therefore changes no other random value, and a fork of the
+//! simulation draws the same values as the original.
 //!
 //! Every message needs a latency. Its random word is addressed by the link and an 8 ms interval, and then mixed with
 //! the microsecond. A small cache keeps blocks of 16 neighbouring words. The cache is not simulation state: a clone
@@ -19,7 +20,7 @@ use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
 use rand_core::SeedableRng;
 
-/// What a random value is used for. Draws by a node are further divided by their `Purpose`.
+/// What a random value is used for. The values that a node's process draws are further divided by their `Purpose`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Domain {
@@ -27,21 +28,21 @@ pub enum Domain {
     Latency = 1,
     /// The order of simultaneous events.
     Tie = 2,
-    /// A node's own draws.
+    /// The random values that a node's process draws itself.
     Node = 3,
     /// Which unflushed writes survive a power failure.
     PowerLoss = 4,
-    /// The phase of a process's periodic task when the story starts.
+    /// The time offset, within its period, at which a process's periodic task runs once the scenario starts.
     Phase = 5,
 }
 
-/// The trial's table of random words.
+/// The source of all random values in a run: a random-access table that is computed from the seed.
 pub struct Entropy {
     key: [u32; 8],
     cache: Vec<Line>,
 }
 
-/// A cache line: one block of a stream. No stream has the number 0, so the default line is empty.
+/// One cached block of a ChaCha8 stream. No stream has the number 0, so the default value is an empty cache entry.
 #[derive(Copy, Clone, Default)]
 struct Line {
     stream: u64,
@@ -51,9 +52,9 @@ struct Line {
 
 /// The number of 32-bit words in a ChaCha8 block.
 const WORDS: usize = 16;
-/// The cache has 2^8 lines, which a few hundred links can share with few collisions.
+/// The cache of ChaCha8 blocks has 2^8 entries, which a few hundred network links can share with few collisions.
 const LINE_INDEX_BITS: u32 = 8;
-/// One random word covers 2^13 = 8192 µs of send time.
+/// The messages that a link sends within 2^13 = 8192 µs derive their random values from one ChaCha8 word.
 const WORD_BITS: u32 = 13;
 
 impl Clone for Entropy {
@@ -77,7 +78,7 @@ fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
     }
     let [k0, k1, k2, k3, k4, k5, k6, k7] = *key;
     let [b0, b1, s0, s1] = [block as u32, (block >> 32) as u32, stream as u32, (stream >> 32) as u32];
-    // "expand 32-byte k"
+    // The first four words are ChaCha's constant, the ASCII text "expand 32-byte k".
     let input =
         [0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574, k0, k1, k2, k3, k4, k5, k6, k7, b0, b1, s0, s1];
     let mut x = input;
@@ -105,7 +106,7 @@ impl Entropy {
         Entropy { key, cache: Vec::new() }
     }
 
-    /// Returns the random value for a link at a given time. For a single node, pass it as both `from` and `to`.
+    /// Returns the random value for a network link at a given time. For a single node, pass it as both `from` and `to`.
     #[inline]
     pub fn at(&mut self, domain: Domain, from: NodeId, to: NodeId, at: Time) -> u64 {
         let stream = (domain as u64) << 56 | u64::from(from.0) << 16 | u64::from(to.0);
@@ -133,7 +134,7 @@ impl Entropy {
         self.ordinal(Domain::PowerLoss, 0, node, life, ordinal)
     }
 
-    /// Returns the random value that sets the phase of a node's periodic task.
+    /// Returns the random value that sets when, within its period, a node's periodic task runs.
     pub fn of_phase(&self, node: NodeId, task: Periodic) -> u64 {
         self.ordinal(Domain::Phase, task as u8, node, 0, 0)
     }
@@ -186,7 +187,7 @@ mod tests {
             (0..2000).map(|n| (NodeId(n % 9), NodeId(n % 7), Time(u64::from(n) * 37_123))).collect();
         let forward: Vec<u64> =
             addresses.iter().map(|(from, to, at)| one.at(Domain::Latency, *from, *to, *at)).collect();
-        // Draw the same addresses in reverse order, with other draws in between, and from a fork.
+        // Request the same random values in reverse order, with other values in between, and from a clone.
         let mut fork = one.clone();
         for ((from, to, at), expected) in addresses.iter().zip(&forward).rev() {
             other.at(Domain::Latency, *to, A, Time(at.0 + 1));

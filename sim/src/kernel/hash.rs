@@ -41,13 +41,13 @@ impl RunningHash {
         self.mute
     }
 
-    /// Appends eight bytes.
+    /// Appends eight bytes to the hash input.
     #[inline]
     pub fn put(&mut self, word: u64) {
         self.put_all([word]);
     }
 
-    /// Appends several words to the same block, with a single capacity check.
+    /// Appends several 64-bit words to one block of the hash input, with a single capacity check.
     #[inline]
     pub fn put_all<const N: usize>(&mut self, words: [u64; N]) {
         if self.filled + 8 * N > BLOCK {
@@ -61,19 +61,19 @@ impl RunningHash {
         self.filled += 8 * N;
     }
 
-    /// Appends two 32-bit numbers as one word.
+    /// Appends two 32-bit numbers to the hash input, as one 64-bit word.
     #[inline]
     pub fn put_two(&mut self, low: i32, high: i32) {
         self.put(two(low, high));
     }
 
-    /// Appends a byte string, prefixed with its length.
+    /// Appends a byte string to the hash input, prefixed with its length.
     #[inline]
     pub fn put_bytes(&mut self, bytes: &[u8]) {
         self.put_named(bytes, 0);
     }
 
-    /// Appends a byte string, prefixed with one word that holds its length and `number`.
+    /// Appends a byte string to the hash input, prefixed with one 64-bit word that holds its length and `number`.
     #[inline]
     pub fn put_named(&mut self, bytes: &[u8], number: i32) {
         assert!((bytes.len() as u64) < 1 << 32, "the length of a hashed byte string must fit in 32 bits");

@@ -1,29 +1,29 @@
-//! Runs each trial inside its own madsim runtime, seeded with the trial's seed.
+//! Runs each simulation inside its own runtime of madsim (a deterministic async runtime), seeded with the run's seed.
 //!
 //! The kernel does not need madsim, which serves only as a guard against nondeterminism: inside it, real clocks are
 //! frozen, system randomness is seeded, and operating system threads cannot be started. Without `--cfg madsim` the
 //! kernel runs directly and produces the same hashes.
 
-/// Runs a trial inside a madsim runtime.
+/// Runs a simulation inside a madsim runtime.
 #[cfg(madsim)]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
     runtime.block_on(async move { run() })
 }
 
-/// Runs a trial directly, because this build does not use madsim.
+/// Runs a simulation directly, because this build does not use madsim.
 #[cfg(not(madsim))]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let _ = seed;
     run()
 }
 
-/// Returns the name of the runtime that trials use in this build: `madsim` or `bare`.
+/// Returns the name of the runtime in which this build runs simulations: `madsim` or `bare`.
 pub fn host_name() -> &'static str {
     if cfg!(madsim) { "madsim" } else { "bare" }
 }
 
-/// Advances madsim's clock to the kernel's virtual time. Called at the end of an interval, not after every event.
+/// Advances madsim's clock to the simulation's virtual time. Called after a series of events, not after every event.
 #[cfg(madsim)]
 pub(crate) fn follow(now: kafka::time::Time) {
     if let Some(clock) = madsim::time::TimeHandle::try_current() {

@@ -24,17 +24,18 @@ pub struct Machine {
     pub clock: WallClock,
     /// Whether the machine has power.
     pub powered: bool,
-    /// The factor by which the CPU cost of every step is multiplied.
+    /// The factor by which the machine's CPU is slowed down: it multiplies the time to handle each input.
     pub slow: u32,
     /// The time until which the CPU is busy.
     pub busy_until: Time,
     /// The work that waits for the process, in order of arrival.
     pub inbox: VecDeque<Item>,
-    /// The wake-up time that the process requested after its last step.
+    /// The wake-up time that the process requested after it handled its last input.
     pub deadline: Option<Time>,
-    /// The time at which the wake-up is due: the deadline, but not before the end of the step that set it.
+    /// The time at which the process is woken: its requested deadline, but not before it has finished handling its last
+    /// input.
     pub due: Option<Time>,
-    /// The event that set the deadline.
+    /// The event in which the process set its wake-up deadline.
     pub deadline_cause: EventId,
     /// Set while the process is in a busy loop: it wakes up repeatedly and changes nothing.
     pub spin: Option<Spin>,
@@ -42,23 +43,23 @@ pub struct Machine {
     pub draws: [u32; PURPOSES],
     /// The CPU time used so far.
     pub cpu: Micros,
-    /// The role of the process after its last step.
+    /// The role of the process, such as active controller, after it handled its last input.
     pub(crate) process_role: ProcessRole,
 }
 
-/// A busy loop. Its iterations change nothing, so the kernel skips them instead of running each one.
+/// A process's busy loop. Its iterations change nothing, so the simulator skips them instead of running each one.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Spin {
-    /// The end time of the last iteration that was actually run.
+    /// The end time of the last iteration of the busy loop that was actually run.
     pub since: Time,
-    /// The CPU time of one iteration.
+    /// The CPU time of one iteration of the busy loop.
     pub cost: Micros,
 }
 
-/// The maximum number of `Purpose` variants.
+/// The maximum number of `Purpose` variants. Each process counts its random values separately for each purpose.
 const PURPOSES: usize = 16;
 
-/// A process in a busy loop is stepped again after this time, even if no other event occurs.
+/// A process in a busy loop runs a real iteration again after this time, even if no other event occurs.
 pub const LONGEST_SPIN: Micros = Micros(1000);
 
 impl Machine {
@@ -82,7 +83,8 @@ impl Machine {
         }
     }
 
-    /// Clears the state that belongs to the process: its inbox, deadline, busy loop and draw counters.
+    /// Clears the state that belongs to the process: its inbox, wake-up deadline, busy loop and counts of random
+    /// values.
     pub fn clear(&mut self) {
         self.inbox.clear();
         self.deadline = None;
@@ -100,8 +102,8 @@ impl Machine {
         self.due.map(|due| due.max(self.busy_until))
     }
 
-    /// Records the process's deadline after a step that ended at `busy_until`. A due wake-up is ordered with the inbox
-    /// entries by the time at which it became due, so neither starves the other.
+    /// Stores the wake-up deadline that the process requested in a step that ended at `busy_until`. Due wake-ups and
+    /// inbox entries are handled in time order, so neither starves the other.
     #[inline]
     pub fn set_deadline(&mut self, deadline: Option<Time>, woken: bool, cause: EventId) {
         if woken || deadline != self.deadline {
@@ -111,7 +113,7 @@ impl Machine {
         }
     }
 
-    /// Returns whether the due wake-up comes before the first inbox entry.
+    /// Returns whether the process must handle its due wake-up before its first inbox entry.
     pub fn wake_is_first(&self) -> bool {
         match (self.inbox.front(), self.due) {
             (Some(item), Some(due)) => due < item.at,
@@ -120,7 +122,7 @@ impl Machine {
         }
     }
 
-    /// Handles external input at `now`: a busy loop ends after its current iteration.
+    /// Ends the process's busy loop after its current iteration, because an input has arrived at `now`.
     pub fn interrupt(&mut self, now: Time) {
         if let Some(spin) = self.spin {
             self.busy_until = self.busy_until.min(spin.end_of_turn(now));
@@ -129,12 +131,13 @@ impl Machine {
 }
 
 impl Spin {
-    /// Returns the end time of the iteration that is running at `now`, or `now` if an iteration ends exactly then.
+    /// Returns the end time of the busy-loop iteration that is running at `now`, or `now` if an iteration ends exactly
+    /// then.
     pub fn end_of_turn(self, now: Time) -> Time {
         self.since + Micros(now.since(self.since).0.div_ceil(self.cost.0) * self.cost.0)
     }
 
-    /// Returns the number of iterations completed by `now`.
+    /// Returns the number of busy-loop iterations completed by `now`.
     pub fn turns(self, now: Time) -> u64 {
         now.since(self.since).0 / self.cost.0
     }
@@ -142,13 +145,13 @@ impl Spin {
 
 /// The source of randomness for one incarnation of one node.
 pub struct NodeEntropy<'a> {
-    /// The trial's table of random words.
+    /// The source of all random values in the run.
     pub entropy: &'a Entropy,
-    /// The node that draws.
+    /// The node that draws the random values.
     pub node: NodeId,
     /// The node's incarnation number.
     pub life: u32,
-    /// The number of values drawn so far, by purpose.
+    /// The number of random values drawn so far, by purpose.
     pub draws: &'a mut [u32; PURPOSES],
 }
 

@@ -7,8 +7,9 @@
 //! 3. Apply the step's effects in order ([`effects`]). Messages leave when the step's CPU time has elapsed.
 //! 4. Run the checkers on the step's changes, report to the recorder, and hash the event ([`hash`], [`encoding`]).
 //!
-//! Randomness is keyed ([`entropy`]), so an extra event changes no other draw. A world is `Clone`: a fork shares all
-//! large data with the original, and both reach the same hash if they get the same input.
+//! Each random value is computed from what it is for ([`entropy`]), so an extra event changes no other random value. A
+//! `World` is `Clone`: a clone (fork) shares all large data with the original, and both reach the same hash if they get
+//! the same input.
 
 mod boxes;
 pub mod calendar;
@@ -45,16 +46,16 @@ use probe::{Chore, Probe};
 use queue::{Key, Queue, Turns};
 use std::sync::Arc;
 
-/// The state of a world, except for the memory of its processes, its checkers and its recorder.
+/// The state of a simulation, except for the memory of its processes, its checkers and its event recorder.
 #[derive(Clone)]
 pub(crate) struct Kernel {
     pub scheduler: Scheduler,
     pub network: Network,
     pub machines: Vec<Machine>,
     pub hash: RunningHash,
-    /// The CPU time of one step on a node that is not slowed down.
+    /// The CPU time that a node needs to handle one input, unless it is slowed down.
     pub step_cost: Micros,
-    /// Whether the checkers run.
+    /// Whether the checkers of the correctness properties run.
     pub check: bool,
     /// The number of events handled so far.
     pub events: u64,
@@ -62,7 +63,7 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// The number of records delivered to consumers.
     pub delivered_records: u64,
-    /// Change counters for the parts of the world.
+    /// How often roles, logs and send results have changed. Lets callers skip a condition whose inputs are unchanged.
     pub changes: Changes,
     /// The profiler to which the kernel reports its current activity, if profiling is on.
     pub probe: Option<Arc<Probe>>,
@@ -92,7 +93,7 @@ pub(crate) struct Scratch {
     pub spun: Option<(NodeId, u64)>,
     /// The process that ended in this event, in its final state.
     pub ended: Option<(NodeId, Arc<Process>)>,
-    /// The KRaft controller that took a step in this event.
+    /// The KRaft controller that handled an input in this event, if any.
     pub controller: Option<NodeId>,
 }
 
@@ -116,16 +117,16 @@ pub enum Pending {
     Command(NodeId, Box<Command>),
 }
 
-/// Orders all future events.
+/// Holds all future events of the simulation, and decides their order.
 #[derive(Clone)]
 pub struct Scheduler {
-    /// The pending entries, each with the event that caused it.
+    /// The queued packets, commands, starts and timeouts, each with the event that caused it.
     pub queue: Queue<(EventId, Pending)>,
     /// The time at which each node next needs the CPU.
     pub turns: Turns,
     /// The commands that were scheduled in advance.
     pub calendar: Calendar,
-    /// The trial's randomness.
+    /// The source of all random values in the run.
     pub entropy: Entropy,
     /// True for seed 0, which has no network jitter.
     pub calm: bool,
@@ -162,7 +163,8 @@ impl Scheduler {
         self.calm = seed == 0;
     }
 
-    /// Returns the tie-breaker for an event between two nodes that is caused at `at`. `about` is mixed into it.
+    /// Returns the number that orders an event among simultaneous ones: 0 unless that order is random. The number is
+    /// derived from the two nodes, the time `at` at which the event is caused, and `about`.
     #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
         if !self.draw_ties {
@@ -171,7 +173,7 @@ impl Scheduler {
         mix(self.entropy.at(Domain::Tie, from, to, at) ^ about) as u16
     }
 
-    /// Returns a new key for the given time and tie-breaker, with the next sequence number.
+    /// Returns the sort key of a new event: the given time and tie-breaker, and the next sequence number.
     #[inline]
     pub fn key(&mut self, at: Time, tie: u16) -> Key {
         self.sequence += 1;

@@ -8,7 +8,7 @@ use kafka::messages::ApiKey;
 use kafka::node::Input;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
-/// A profiling category for the simulator's own work between the steps of nodes.
+/// A profiling category for the simulator's own work, as opposed to the work of the simulated nodes.
 #[derive(Copy, Clone)]
 pub(crate) enum Chore {
     World,
@@ -20,20 +20,21 @@ pub(crate) enum Chore {
 }
 
 const CHORES: [&str; 6] = [
-    "making and dropping the world",
-    "queue, network and hash",
+    "creating and dropping the simulated cluster",
+    "event queue, network and run hash",
     "checks",
-    "recording the story",
-    "steps, workloads and conditions",
-    "the audit at the end",
+    "recording events for the story",
+    "scenario steps, workloads and conditions",
+    "checks at the end of the run",
 ];
 const NODES: [&str; 7] =
     ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
-/// The labels of inputs that are not messages. Their counters are followed by a request and a response counter per API.
+/// The profiler's labels for a process's inputs that are not messages. Their counters are followed by a request and a
+/// response counter per API.
 const PLAIN: [&str; 5] = ["starts", "timers", "commands", "watches", "connections"];
 const INPUTS: usize = PLAIN.len() + 2 * ApiKey::ALL.len();
 
-/// Holds the current activity of a run, and the sample and event counts of every activity.
+/// The profiler's state: the current activity of a run, and the sample and event counts of every activity.
 pub struct Probe {
     now: AtomicUsize,
     /// The counters for the simulator's own work, followed by those for each input of each kind of node.
@@ -46,16 +47,16 @@ struct Counts {
     looks: AtomicU64,
 }
 
-/// One activity that runs spent time on.
+/// One activity in the profile, such as a broker handling one type of request, with its event and sample counts.
 #[derive(Clone, Debug)]
 pub struct Activity {
-    /// A kind of node, or Trial itself.
+    /// What performed the activity: a kind of node, or the simulator (Trial) itself.
     pub who: &'static str,
     /// The work that was done, or the kind of input that was handled.
     pub what: String,
-    /// The number of events in this activity. Zero for Trial's own work.
+    /// The number of events in this activity. Zero for the simulator's own work.
     pub events: u64,
-    /// The number of samples that found a run in this activity.
+    /// The number of profiler samples that found a run in this activity.
     pub looks: u64,
 }
 
@@ -104,7 +105,7 @@ impl Probe {
         self.counts[self.now.load(Relaxed)].looks.fetch_add(1, Relaxed);
     }
 
-    /// Returns every activity that has at least one event or sample.
+    /// Returns every profiled activity that has at least one event or sample.
     pub fn activities(&self) -> Vec<Activity> {
         let messages = ApiKey::ALL
             .iter()

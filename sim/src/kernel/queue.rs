@@ -5,7 +5,8 @@
 //! deadline. It is a tournament tree with one leaf per node, so moving a deadline leaves no stale entry.
 //!
 //! `tie` is 0 unless simultaneous events are ordered at random. `sequence` orders keys with the same time and tie. The
-//! tie never reorders a channel, because the network gives each packet at least the tie of the previous packet.
+//! tie never reorders the packets of a connection, because the network gives each packet at least the tie of the
+//! previous packet.
 
 use kafka::time::Time;
 use std::cmp::Ordering;
@@ -16,7 +17,7 @@ use std::collections::BinaryHeap;
 pub struct Key {
     /// The virtual time of the event.
     pub at: Time,
-    /// The tie-breaker in the upper 16 bits, and the sequence number in the lower 48.
+    /// The order among simultaneous events: a tie-breaker in the upper 16 bits, and a sequence number in the lower 48.
     order: u64,
 }
 
@@ -32,10 +33,10 @@ impl Key {
         u128::from(self.at.0) << 64 | u128::from(self.order)
     }
 
-    /// Creates a key. `sequence` counts the keys created in this trial.
+    /// Creates the sort key of an event. `sequence` counts the keys created in this run.
     #[inline]
     pub fn new(at: Time, tie: u16, sequence: u64) -> Key {
-        assert!(sequence < 1 << SEQUENCE_BITS, "out of sequence numbers");
+        assert!(sequence < 1 << SEQUENCE_BITS, "the event queue has run out of sequence numbers");
         Key { at, order: u64::from(tie) << SEQUENCE_BITS | sequence }
     }
 }
@@ -72,7 +73,7 @@ pub struct Queue<T> {
     free: Vec<u32>,
 }
 
-/// A key and the slab index of its payload. The earliest key compares greatest, and keys are unique.
+/// A heap entry: a sort key and the slab index of its payload. The earliest key compares greatest, and keys are unique.
 #[derive(Copy, Clone, PartialEq, Eq)]
 struct Entry {
     key: Key,
@@ -162,7 +163,7 @@ pub struct Turns {
 }
 
 impl Turns {
-    /// Creates the tree for `nodes` nodes, none of which has a turn.
+    /// Creates the CPU schedule for `nodes` nodes, none of which needs the CPU yet.
     pub fn new(nodes: usize) -> Turns {
         let width = nodes.next_power_of_two().max(1);
         let mut turns = Turns { keys: vec![Key::NEVER; width], winners: vec![0; 2 * width], width };
@@ -175,12 +176,12 @@ impl Turns {
         turns
     }
 
-    /// Returns the key of a node's next turn.
+    /// Returns the sort key (time and order) at which a node next needs the CPU.
     pub fn get(&self, node: usize) -> Key {
         self.keys[node]
     }
 
-    /// Sets the key of a node's next turn.
+    /// Sets the sort key (time and order) at which a node next needs the CPU.
     pub fn set(&mut self, node: usize, key: Key) {
         self.keys[node] = key;
         let mut place = (self.width + node) / 2;
@@ -192,7 +193,7 @@ impl Turns {
         }
     }
 
-    /// Returns the node with the earliest turn and its key. The key is [`Key::NEVER`] if no node has a turn.
+    /// Returns the node that needs the CPU first, and its sort key. The key is [`Key::NEVER`] if no node needs the CPU.
     pub fn next(&self) -> (usize, Key) {
         let node = usize::from(if self.width == 1 { 0 } else { self.winners[1] });
         (node, self.keys[node])

@@ -32,8 +32,8 @@ impl World {
         event
     }
 
-    /// Like `step`, but does not advance madsim's clock. For callers that stop often and advance it themselves at the
-    /// end.
+    /// Handles the next event like `step`, but does not advance madsim's clock. For callers that handle many events and
+    /// advance that clock once at the end.
     pub(crate) fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
         self.kernel.turns_to(Chore::Kernel);
         loop {
@@ -71,7 +71,7 @@ impl World {
         (first.at != Time::NEVER).then_some(first.at)
     }
 
-    /// Runs a node's turn: the node is idle, and it has an inbox entry or its deadline has passed.
+    /// Gives the CPU to an idle node that has an inbox entry or whose wake-up deadline has passed.
     fn take_turn(&mut self, node: NodeId) -> Option<EventId> {
         let machine = &mut self.kernel.machines[usize::from(node.0)];
         if machine.wake_is_first() {
@@ -82,7 +82,7 @@ impl World {
             return Some(id);
         }
         let Some(item) = machine.inbox.pop_front() else {
-            unreachable!("{node} has a turn, but no inbox entry and no due deadline");
+            unreachable!("{node} is scheduled to run, but has no inbox entry and no due deadline");
         };
         let acted = self.act(node, item);
         if acted.is_none() {
@@ -181,7 +181,7 @@ impl World {
         }
     }
 
-    /// Moves a node's turn to the time at which it next needs the CPU.
+    /// Schedules a node to run at the time at which it next needs the CPU.
     #[inline]
     pub(crate) fn reschedule(&mut self, node: NodeId) {
         let index = usize::from(node.0);
@@ -190,7 +190,7 @@ impl World {
             Status::Up => self.kernel.machines[index].wants_cpu(),
             Status::Down | Status::Paused => None,
         };
-        // A turn that became due while the process was paused is due immediately.
+        // A process that should have run while it was paused runs immediately.
         let at = wanted.map_or(Time::NEVER, |at| at.max(self.nodes.now));
         if scheduler.turns.get(index).at == at {
             return;
@@ -204,7 +204,8 @@ impl World {
         scheduler.turns.set(index, key);
     }
 
-    /// Lets a process handle an inbox entry. Returns `None` if that needs no step, for example for a closed connection.
+    /// Lets a process handle an inbox entry. Returns `None` if the process has nothing to do, for example because the
+    /// entry's connection is closed.
     fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         let Item { at, cause, work } = item;
         let network = &mut self.kernel.network;
@@ -369,7 +370,8 @@ impl World {
         let kernel = &mut self.kernel;
         let id = EventId(kernel.events);
         kernel.events += 1;
-        // Deliveries are kept until the next event starts, because scenario conditions read them.
+        // The results that clients delivered to applications are kept until the next event starts, because scenario
+        // conditions read them.
         kernel.scratch.deliveries.clear();
         kernel.scheduler.cause = id;
         kernel.cause = cause;
@@ -382,7 +384,7 @@ impl World {
         id
     }
 
-    /// Runs one step of a process to completion and applies its effects.
+    /// Lets a process handle one input to completion, and applies the effects, such as sent messages.
     fn run(&mut self, node: NodeId, id: EventId, input: Input) {
         let index = usize::from(node.0);
         let now = self.nodes.now;
@@ -415,7 +417,7 @@ impl World {
             process.step(input, &mut env);
         }
         let disk_cost = machine.disk.take_cost();
-        // Every step takes at least one microsecond.
+        // Handling an input always takes at least one microsecond.
         let cost = Micros((step_cost.0 * u64::from(machine.slow) + disk_cost.0).max(1));
         let spin = machine.spin.take();
         let skipped = spin.map_or(Micros::ZERO, |spin| now.since(spin.since));
@@ -426,7 +428,8 @@ impl World {
         let process_role = process.process_role();
         changes.roles +=
             u64::from(std::mem::replace(&mut machine.process_role, process_role) != process_role);
-        // Notes are not counted: a run must be the same whether or not they are recorded.
+        // An `Effect::Note` only describes the run, so it does not count as an effect: a run must be the same whether
+        // or not notes are recorded.
         let has_no_effect = effects.iter().all(|effect| matches!(effect, Effect::Note(_)));
         let changed_nothing = has_no_effect && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
@@ -457,12 +460,13 @@ impl World {
         self.finish(id);
     }
 
-    /// Skips the iterations of a busy loop that changes nothing, up to the next event elsewhere.
+    /// Skips the iterations of a node's busy loop that changes nothing, up to the next event on another node.
     fn spin(&mut self, node: NodeId, cost: Micros) {
         let index = usize::from(node.0);
         let Kernel { scheduler, machines, .. } = &mut self.kernel;
         scheduler.turns.set(index, Key::NEVER);
-        // Ignore nodes that are also in a busy loop. Any input from one to the other interrupts the loop anyway.
+        // Ignore other nodes that are also in a busy loop. Any input from such a node interrupts this node's loop
+        // anyway.
         let busy = machines.iter().enumerate().filter(|(_, machine)| machine.spin.is_none());
         let turns = busy.map(|(other, _)| scheduler.turns.get(other)).min().unwrap_or(Key::NEVER);
         let elsewhere = turns.min(scheduler.queue.next()).min(scheduler.calendar.next()).at;
@@ -472,7 +476,8 @@ impl World {
         machine.spin = Some(spin);
     }
 
-    /// Ends an event: runs the checkers on its changes and updates the recordings.
+    /// Ends an event: runs the checkers on its changes, and updates the outage statistics, the timeline and the event
+    /// recorder.
     pub(crate) fn finish(&mut self, event: EventId) {
         let kernel = &mut self.kernel;
         kernel.turns_to(Chore::Checks);
@@ -511,7 +516,8 @@ impl World {
         self.kernel.turns_to(Chore::Scenario);
     }
 
-    /// Records the clients that have been waiting for a long time, so that the story explains why nothing happens.
+    /// Records the clients that have been waiting for a long time, so that the printed story of the run explains why
+    /// nothing happens.
     #[cold]
     fn record_long_waits(&mut self, event: EventId) {
         for (node, wait) in self.recorder.long_waits(&self.nodes, &self.kernel.network) {
@@ -526,7 +532,7 @@ fn collect_changed_replicas(scratch: &mut super::Scratch, node: NodeId) {
 }
 
 impl Process {
-    /// Runs one step of the process, whatever its kind.
+    /// Passes one input to the process's `step` function, whatever the kind of process.
     #[inline]
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match self {

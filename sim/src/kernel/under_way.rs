@@ -1,5 +1,5 @@
-//! Lists the requests that were sent but not yet handled: in flight, held by a rule or a cut link, or waiting at the
-//! receiver.
+//! Lists the requests that were sent but not yet handled: in flight, held by an injected fault or a cut link, or
+//! waiting at the receiver.
 //!
 //! Requests to a process that has since ended are excluded, because their connection does not survive a restart.
 

@@ -1,7 +1,8 @@
 //! The entries of a process's inbox.
 //!
-//! An entry becomes an [`Input`](kafka::node::Input) only when the process takes it. Its connection can change until
-//! then: for example, a process that has closed a channel in the meantime is not notified that the channel was lost.
+//! An entry becomes an [`Input`](kafka::node::Input) only when the process takes it. The entry's connection can change
+//! until then: for example, a process that has closed a connection in the meantime is not notified that the connection
+//! was lost.
 
 use crate::world::facts::EventId;
 use kafka::command::Command;
@@ -31,30 +32,30 @@ pub enum Work {
     Response {
         /// The connection on which the response arrived.
         connection: ConnectionId,
-        /// The call that the response belongs to.
+        /// The id of the request that the response belongs to.
         call: CallId,
         /// The response body.
         response: Box<Response>,
     },
-    /// A watch event that arrived.
+    /// A ZooKeeper watch event that arrived.
     Pushed {
         /// The connection on which the event arrived.
         connection: ConnectionId,
-        /// The watch that fired.
+        /// The ZooKeeper watch that fired.
         event: WatchEvent,
     },
-    /// A channel that the process was opening is connected.
+    /// A connection that the process was opening is established.
     Connected(ConnectionId),
     /// A client connected while this process was paused, and is waiting for the ApiVersions response.
     Greet(ConnectionId),
-    /// A channel that the process was opening failed to connect.
+    /// A connection attempt of the process failed.
     ConnectFailed(ConnectionId),
-    /// A channel of the process was lost, or the process closed it with calls outstanding. Each call fails, then the
-    /// disconnect is reported. The entry stays at the head of the inbox until all of these are delivered.
+    /// A connection of the process was lost, or the process closed it with requests in flight. Each request fails, then
+    /// the disconnect is reported. The entry stays at the head of the inbox until all of these are delivered.
     Lost(ConnectionId),
     /// A connection that a peer had opened was closed.
     PeerGone(ConnectionId),
-    /// The process sent a request on a channel that is not connected.
+    /// The process tried to send a request without an open connection.
     NotSent(CallId),
 }
 

@@ -1,12 +1,14 @@
-//! One TCP connection. Each end learns of a close independently, and each direction has its own lane of packets.
+//! One TCP connection. Each end learns of a close independently, and each direction keeps its packets in order
+//! ([`Lane`]).
 //!
 //! ```text
 //!   opener end      Opening --SYN-ACK delivered--> Open --closed, loss reported, process ended--> Closed
 //!   acceptor end    NotYet  --SYN accepted--> Open --FIN handled, closed, process ended--> Gone
 //! ```
 //!
-//! The opener's end changes when its *process* is notified, not when a packet reaches its machine. In between, the
-//! process keeps sending as if the connection were open. `broken` is what the machine already knows.
+//! The opener is the node that connects, and the acceptor the node that it connects to. The opener's end changes when
+//! its *process* is notified, not when a packet reaches its machine. In between, the process keeps sending as if the
+//! connection were open. `broken` is what the machine already knows.
 
 use crate::net::Packet;
 use crate::world::facts::{EventId, MessageRuleId};
@@ -18,9 +20,10 @@ use std::collections::VecDeque;
 /// A direction on a connection.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Direction {
-    /// From the opener to the acceptor: requests.
+    /// From the node that opened the connection to the node that accepted it. Carries requests.
     Forward = 0,
-    /// From the acceptor to the opener: responses and pushes.
+    /// From the node that accepted the connection to the node that opened it. Carries responses and ZooKeeper watch
+    /// events.
     Backward = 1,
 }
 
@@ -42,7 +45,7 @@ pub enum AcceptorEnd {
     NotYet,
     /// The process serves requests on the connection.
     Open,
-    /// The acceptor's end is closed.
+    /// The accepting process's end of the connection is closed.
     Gone,
 }
 
@@ -53,36 +56,36 @@ pub struct Connection {
     pub id: ConnectionId,
     /// The node that opened the connection.
     pub opener: NodeId,
-    /// The node that the opener connects to.
+    /// The node that accepts the connection.
     pub acceptor: NodeId,
-    /// The opener's channel that this connection carries.
+    /// The [`Channel`] for which the connecting node opened this connection.
     pub channel: Channel,
-    /// The state of the opener's end.
+    /// The state of the connection as seen by the process that opened it.
     pub opener_end: OpenerEnd,
-    /// Whether the opener's machine has received the SYN-ACK.
+    /// Whether the connecting machine has received the SYN-ACK.
     pub established: bool,
-    /// Whether the opener's machine knows that the connection has ended: refused, timed out, FIN or RST.
+    /// Whether the connecting machine knows that the connection has ended: refused, timed out, FIN or RST.
     pub broken: bool,
-    /// The calls that have no response yet, in the order sent.
+    /// The ids of the requests that have no response yet, in the order sent.
     pub outstanding: VecDeque<CallId>,
-    /// The state of the acceptor's end.
+    /// The state of the connection as seen by the process that accepts it.
     pub acceptor_end: AcceptorEnd,
-    /// The request that the acceptor is handling. Later requests wait, because Kafka mutes the connection.
+    /// The request that the server is handling. Later requests wait, because Kafka mutes the connection.
     pub serving: Option<Serving>,
-    /// The packets that have arrived but have not been passed to the acceptor's process.
+    /// The packets that have arrived but have not been passed to the server process.
     pub waiting: VecDeque<(EventId, Packet)>,
-    /// The number of requests passed to the acceptor's process.
+    /// The number of requests on this connection that were passed to the server process.
     pub requests: u32,
-    /// The two lanes, indexed by [`Direction`].
+    /// The state of the connection's two directions, indexed by [`Direction`].
     pub lanes: [Lane; 2],
 }
 
-/// The request that an acceptor is handling.
+/// The request that the server is handling on a connection.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Serving {
     /// The request's sequence number on its connection.
     pub ordinal: u32,
-    /// The sender's id for the call.
+    /// The id that the sender gave to the request.
     pub call: CallId,
     /// Whether the sender expects a response.
     pub expects_answer: bool,
@@ -93,22 +96,24 @@ pub struct Serving {
 pub struct Lane {
     /// The latest scheduled arrival time. Packets sent later must not arrive before it.
     pub last_arrival: Time,
-    /// The tie-breaker of the latest scheduled arrival.
+    /// The tie-breaker of the last packet scheduled in this direction, which orders packets that arrive at the same
+    /// time.
     pub last_tie: u16,
     /// Whether FIN or RST has been sent, after which no packet follows.
     pub finished: bool,
-    /// The blocked packets, in order. A rule holds the first one, the link is cut, or the receiving machine is off.
+    /// The blocked packets, in order. Packets are blocked if an injected fault holds the first one, the link is cut, or
+    /// the receiving machine is off.
     pub backlog: VecDeque<Parked>,
 }
 
-/// A blocked packet in a lane's backlog.
+/// A packet that is blocked by an injected fault, a cut link or a receiver without power.
 #[derive(Clone)]
 pub struct Parked {
     /// The packet's contents.
     pub packet: Packet,
-    /// The message rule that holds the packet, if any.
+    /// The injected `hold` fault that holds the packet, if any.
     pub held_by: Option<MessageRuleId>,
-    /// The delay that a message rule added.
+    /// The delay that an injected `delay` fault added to the packet.
     pub late: Micros,
     /// The event that sent the packet.
     pub cause: EventId,
@@ -134,7 +139,7 @@ impl Connection {
         }
     }
 
-    /// Returns the sender and the receiver of a direction.
+    /// Returns the sending and the receiving node for one direction of the connection.
     pub fn ends(&self, direction: Direction) -> (NodeId, NodeId) {
         match direction {
             Direction::Forward => (self.opener, self.acceptor),
@@ -142,7 +147,7 @@ impl Connection {
         }
     }
 
-    /// Returns the lane of a direction.
+    /// Returns the state of one direction of the connection.
     pub fn lane(&mut self, direction: Direction) -> &mut Lane {
         &mut self.lanes[direction as usize]
     }
@@ -155,7 +160,8 @@ impl Connection {
     }
 }
 
-/// All connections by id. An id combines a slot index and the slot's use count, so lookup is direct and ids are unique.
+/// All connections by id. An id combines an index into the table with the number of times that entry has been used, so
+/// lookup is direct and ids are unique.
 #[derive(Clone, Default)]
 pub struct Connections {
     slots: Vec<Slot>,
@@ -197,7 +203,7 @@ impl Connections {
             let slot = (id.0 & ((1 << SLOT_BITS) - 1)) as u16;
             let entry = &mut self.slots[usize::from(slot)];
             entry.connection = None;
-            // A slot whose use count would overflow is never reused.
+            // A table entry whose use count would overflow is never reused, so that connection ids stay unique.
             if let Some(uses) = entry.uses.checked_add(1) {
                 entry.uses = uses;
                 self.free.push(slot);

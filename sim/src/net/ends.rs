@@ -32,29 +32,29 @@ pub struct Machine {
     pub listens: bool,
 }
 
-/// The next notification for the opener of a lost connection.
+/// The next notification for a process whose outgoing connection was lost.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Loss {
-    /// This call will get no response. More notifications may follow.
+    /// This request will get no response. More notifications may follow.
     Call(CallId),
-    /// The channel is disconnected. This is the last notification.
+    /// The connection is closed. This is the last notification about it.
     Channel(NodeId, Channel),
-    /// There is nothing left to report.
+    /// There is nothing left to report about the lost connection.
     Nothing,
 }
 
 /// The outcome of replying to a request.
 #[derive(Debug)]
 pub enum Replied {
-    /// The acceptor's end of the connection is closed, so nothing is sent.
+    /// The server's end of the connection is closed, so no response is sent.
     Nothing,
-    /// This request is complete. If it expects a response, the response is sent, held or lost as the message rules
-    /// decide.
+    /// This request is complete. If it expects a response, the response is sent, unless an injected fault holds or
+    /// drops it.
     Sent(Serving),
 }
 
 impl Network {
-    /// Opens a channel: the SYN leaves at `at`.
+    /// Opens a connection for a node's [`Channel`]. The SYN leaves at `at`.
     pub(crate) fn connect(
         &mut self,
         scheduler: &mut Scheduler,
@@ -71,14 +71,14 @@ impl Network {
         id
     }
 
-    /// Returns the connection of a channel that is open or opening.
+    /// Returns the connection that a node has open, or is opening, for a [`Channel`].
     #[inline]
     pub(crate) fn find(&self, opener: NodeId, to: NodeId, channel: Channel) -> Option<ConnectionId> {
         let channels = &self.channels[usize::from(opener.0)];
         channels.iter().find(|(peer, name, _)| *peer == to && *name == channel).map(|(_, _, id)| *id)
     }
 
-    /// Registers an outgoing call. Returns its connection and whether the opener's machine still considers that
+    /// Registers an outgoing request. Returns its connection and whether the sender's machine still considers that
     /// connection alive, or `None` if the channel is not connected.
     #[inline]
     pub(crate) fn call(
@@ -100,7 +100,8 @@ impl Network {
         Some((id, !connection.broken))
     }
 
-    /// Closes the opener's channel. Returns the connection if it has outstanding calls, which need a [`Work::Lost`].
+    /// Closes a connection from the side that opened it. Returns the connection if it has requests in flight, whose
+    /// failure a [`Work::Lost`] must report.
     pub(crate) fn disconnect(
         &mut self,
         scheduler: &mut Scheduler,
@@ -138,7 +139,7 @@ impl Network {
         }
     }
 
-    /// Takes the next packet that waits on a connection, as work for the acceptor.
+    /// Takes the next packet that waits on a connection, as work for the server process.
     #[inline]
     pub(crate) fn next_waiting(&mut self, id: ConnectionId) -> Option<(EventId, Work)> {
         let connection = self.connections.get(id)?;
@@ -147,7 +148,7 @@ impl Network {
         Some((cause, packet_to_work(connection, packet)))
     }
 
-    /// The acceptor closes a connection.
+    /// Closes a connection from the side that accepted it.
     pub(crate) fn hang_up(&mut self, scheduler: &mut Scheduler, node: NodeId, id: ConnectionId, at: Time) {
         let Some(connection) = self.connections.get(id) else { return };
         assert!(
@@ -161,7 +162,7 @@ impl Network {
         }
     }
 
-    /// Closes the acceptor's end and discards the packets that wait there.
+    /// Closes the server's end of a connection and discards the packets that wait there.
     pub(crate) fn acceptor_gone(&mut self, id: ConnectionId) {
         if let Some(connection) = self.connections.get(id) {
             connection.acceptor_end = AcceptorEnd::Gone;
@@ -195,7 +196,7 @@ impl Network {
         }
     }
 
-    /// Resets every connection between two nodes. Returns the notifications for their openers.
+    /// Resets every connection between two nodes. Returns the notifications for the processes that opened them.
     pub(crate) fn reset(
         &mut self,
         scheduler: &mut Scheduler,
@@ -209,7 +210,7 @@ impl Network {
         };
         let mut notifications = Vec::new();
         for id in self.connections.ids(between) {
-            // Requests in flight still arrive. The acceptor sees the close after them.
+            // Requests in flight still arrive. The server sees the close after them.
             self.transmit(scheduler, id, Direction::Forward, Packet::Close, at, Verdict::Send);
             let connection = self.connections.get(id).expect("the connection was just listed");
             connection.broken = true;
@@ -238,14 +239,14 @@ impl Network {
         let Some(connection) = self.connections.get(id).filter(|connection| !connection.broken) else {
             return; // The connection is already broken.
         };
-        // Drop the responses that a rule holds, so that they do not delay the close for the opener.
+        // Drop the responses that an injected fault holds, so that they do not delay the close for the client.
         connection.lane(Direction::Backward).backlog.retain(|parked| parked.held_by.is_none());
         for direction in [Direction::Forward, Direction::Backward] {
             self.transmit(scheduler, id, direction, Packet::Close, at, Verdict::Send);
         }
     }
 
-    /// Times out a connection attempt that is still pending. Returns whether the opener must be notified.
+    /// Times out a connection attempt that is still pending. Returns whether the connecting process must be notified.
     pub(crate) fn time_out(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) -> bool {
         let Some(connection) = self.connections.get(id) else { return false };
         if connection.opener_end != OpenerEnd::Opening || connection.established || connection.broken {
@@ -351,12 +352,14 @@ impl Network {
                 Arrival::For(opener, Work::Response { connection: id, call, response })
             }
             Packet::Push(event) => Arrival::For(opener, Work::Pushed { connection: id, event }),
-            Packet::Syn | Packet::Request { .. } => unreachable!("only the opener sends SYN and requests"),
+            Packet::Syn | Packet::Request { .. } => {
+                unreachable!("only the connecting node sends SYN and requests")
+            }
         }
     }
 
-    /// Marks a channel as connected for the opener's process. Returns `None` if the channel is not in the `Opening`
-    /// state.
+    /// Marks a connection as established for the process that opened it. Returns `None` if the connection is not in the
+    /// `Opening` state.
     pub(crate) fn notify_connected(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         if connection.opener_end != OpenerEnd::Opening {
@@ -373,7 +376,7 @@ impl Network {
         }
     }
 
-    /// Marks a connection attempt as failed for the opener's process. Returns `None` if the process has cancelled it.
+    /// Marks a connection attempt as failed for the connecting process. Returns `None` if the process has cancelled it.
     pub(crate) fn notify_connect_failed(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         if connection.opener_end != OpenerEnd::Opening {
@@ -386,7 +389,7 @@ impl Network {
         Some(peer)
     }
 
-    /// Returns the next notification about a lost connection for the opener's process.
+    /// Returns the next notification about a lost connection for the process that opened it.
     pub(crate) fn next_loss_notification(&mut self, id: ConnectionId) -> Loss {
         let Some(connection) = self.connections.get(id) else { return Loss::Nothing };
         if let Some(call) = connection.outstanding.pop_front() {
@@ -403,7 +406,7 @@ impl Network {
         Loss::Channel(to, channel)
     }
 
-    /// Completes a call when its response is delivered. Returns false if the call has already failed.
+    /// Completes an in-flight request when its response is delivered. Returns false if the request has already failed.
     #[inline]
     pub(crate) fn complete_call(&mut self, id: ConnectionId, call: CallId) -> bool {
         let Some(connection) = self.connections.get(id) else { return false };
@@ -417,13 +420,13 @@ impl Network {
         is_next
     }
 
-    /// Returns the acceptor and the channel of a connection that is open at the opener's end.
+    /// Returns the server node and the [`Channel`] of a connection that is open at the client's end.
     pub(crate) fn as_opened(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         (connection.opener_end == OpenerEnd::Open).then_some((connection.acceptor, connection.channel))
     }
 
-    /// Returns the opener and the channel of a connection that is open at the acceptor's end.
+    /// Returns the client node and the [`Channel`] of a connection that is open at the server's end.
     #[inline]
     pub(crate) fn as_accepted(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
@@ -435,7 +438,7 @@ impl Network {
     }
 }
 
-/// Converts the next packet of a connection into work for the acceptor's process.
+/// Converts the next packet of a connection into work for the server process.
 fn packet_to_work(connection: &mut Connection, packet: Packet) -> Work {
     match packet {
         Packet::Request { call, version, expects_answer, request } => {
@@ -445,6 +448,6 @@ fn packet_to_work(connection: &mut Connection, packet: Packet) -> Work {
             Work::Request { reply_to: ReplyTo { connection: connection.id, ordinal }, version, request }
         }
         Packet::Close => Work::PeerGone(connection.id),
-        other => unreachable!("the opener does not send {other:?} on an open connection"),
+        other => unreachable!("the connecting node does not send {other:?} on an open connection"),
     }
 }

@@ -21,14 +21,15 @@ use std::sync::Arc;
 /// The latency from a machine to itself.
 pub const LOOPBACK_LATENCY: Micros = Micros(30);
 
-/// All links of a world. Only faults change their parameters, so forks share them.
+/// All network links between machines. Only faults change their parameters, so clones of the simulation share them.
 #[derive(Clone)]
 pub struct Links {
     nodes: usize,
     shapes: Arc<Vec<Shape>>,
     /// The send queue of each link. Empty while no link has a bandwidth limit.
     queues: Vec<Queue>,
-    /// The links that are watched for their first packet, as (watch number, sender, receiver).
+    /// The links that are watched for their first packet, to detect faults without effect, as (watch number, sender,
+    /// receiver).
     watched: Vec<(u32, NodeId, NodeId)>,
 }
 
@@ -50,7 +51,7 @@ struct Shape {
     cut: Option<Cut>,
 }
 
-/// How a direction was cut.
+/// Whether and how one direction of a network link was cut.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Cut {
     OneWay,
@@ -117,17 +118,18 @@ impl Links {
         }
     }
 
-    /// Watches these links until a packet is sent on one of them, whether or not it is delivered.
+    /// Starts the watch `number`, which detects whether any packet is sent on these links, delivered or not.
     pub fn watch(&mut self, number: u32, links: &[(NodeId, NodeId)]) {
         self.watched.extend(links.iter().map(|(from, to)| (number, *from, *to)));
     }
 
-    /// Returns whether no packet has been sent on the links of a watch.
+    /// Returns whether no packet has been sent on the links that were given to `watch` with this number.
     pub fn is_silent(&self, number: u32) -> bool {
         self.watched.iter().any(|(watch, ..)| *watch == number)
     }
 
-    /// Notes that a packet is sent from `from` to `to`, which ends the watches on that link.
+    /// Records that a packet is sent from `from` to `to`, so that `is_silent` returns false for each watch on that
+    /// link.
     #[inline]
     pub fn sends(&mut self, from: NodeId, to: NodeId) {
         if !self.watched.is_empty() {
@@ -142,7 +144,7 @@ impl Links {
         self.watched.retain(|(watch, ..)| !ended.contains(watch));
     }
 
-    /// Returns whether a direction has the given parameters. A parameter that is `None` matches any value.
+    /// Returns whether one direction of a link has the given latency, jitter and bandwidth. `None` matches any value.
     pub fn is_shaped(
         &self,
         from: NodeId,

@@ -3,8 +3,8 @@
 //! How a message travels:
 //!
 //! 1. The message leaves when the sender's step ends (`Network::transmit` is given that time).
-//! 2. Message rules decide whether it is sent, delayed, held, or lost together with its connection.
-//! 3. If the link is cut, or an earlier packet in the same direction is blocked, it joins the backlog of its lane.
+//! 2. Injected faults (message rules) decide whether it is sent, delayed, held, or lost together with its connection.
+//! 3. If the link is cut, or an earlier packet in the same direction is blocked, it joins that direction's backlog.
 //! 4. It waits for the link's bandwidth, then travels for the latency plus a random jitter, keyed by link and send
 //!    time. As in TCP, it never overtakes an earlier packet on the same connection.
 //! 5. It reaches a machine (`Network::arrive`). A closed end replies with RST. A machine without power does not reply,
@@ -13,7 +13,7 @@
 //!
 //! A connection ends when either end closes it or its process ends. `kill` sends FIN after everything already sent.
 //! `power_off` sends nothing, so the other end stays half-open until it times out or sends to the restarted machine.
-//! The opener's process receives [`kernel::work::Work::Lost`](crate::kernel::work::Work). Requests that were already
+//! The connecting process receives [`kernel::work::Work::Lost`](crate::kernel::work::Work). Requests that were already
 //! sent still arrive and are handled, and their responses are discarded.
 //!
 //! Left out: the retransmission limit (`tcp_retries2`, 15 minutes; Kafka's own timeouts expire first), TCP windows,
@@ -59,7 +59,7 @@ pub enum Packet {
     Refused,
     /// A Kafka or ZooKeeper request.
     Request {
-        /// The sender's id for the call.
+        /// The id that the sender gave to the request.
         call: CallId,
         /// The API version.
         version: i16,
@@ -70,7 +70,7 @@ pub enum Packet {
     },
     /// The response to a request.
     Response {
-        /// The call that the response belongs to.
+        /// The id of the request that the response belongs to.
         call: CallId,
         /// The response body.
         response: Box<Response>,
@@ -98,16 +98,16 @@ impl Packet {
     }
 }
 
-/// The network of a world: its links, message rules and connections.
+/// The simulated network: its links, its connections, and the injected faults that hold, delay or drop messages.
 #[derive(Clone)]
 pub struct Network {
     /// The links between all machines.
     pub links: Links,
-    /// The rules that hold, delay or drop messages.
+    /// The injected faults that hold, delay or drop matching messages.
     pub rules: MessageRules,
     /// All connections, including half-open ones.
     pub(crate) connections: Connections,
-    /// The channels that each node has open or is opening, indexed by node.
+    /// The connections that each node has open or is opening, as (peer, channel, connection id), indexed by node.
     channels: Vec<Vec<(NodeId, Channel, ConnectionId)>>,
 }
 
@@ -164,7 +164,7 @@ impl Network {
         }
     }
 
-    /// Sends the packets of a lane's backlog that are not blocked any more, at the time `at`.
+    /// Sends the waiting packets in one direction of a connection that are not blocked any more, at the time `at`.
     fn flush(&mut self, scheduler: &mut Scheduler, id: ConnectionId, direction: Direction, at: Time) {
         let Some(connection) = self.connections.get(id) else { return };
         let (from, to) = connection.ends(direction);
@@ -178,7 +178,7 @@ impl Network {
         }
     }
 
-    /// Sends the unblocked backlog of every lane whose sender and receiver match `wanted`.
+    /// Sends the packets that are not blocked any more, on every connection whose sender and receiver match `wanted`.
     fn flush_all(&mut self, scheduler: &mut Scheduler, at: Time, wanted: impl Fn(NodeId, NodeId) -> bool) {
         for direction in [Direction::Forward, Direction::Backward] {
             let waits = |connection: &Connection| {
@@ -202,7 +202,7 @@ impl Network {
         self.flush_all(scheduler, at, |_, to| to == node);
     }
 
-    /// Removes a message rule and sends the messages that it held, calling `released` for each.
+    /// Removes an injected message fault and sends the messages that it held, calling `released` for each.
     pub(crate) fn release(
         &mut self,
         scheduler: &mut Scheduler,

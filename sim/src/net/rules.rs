@@ -1,4 +1,4 @@
-//! Message rules, which hold, delay or drop the messages that match.
+//! Message rules: injected faults that hold, delay or drop the messages that match.
 //!
 //! When a message is sent, the rules are checked in the order they were added, and the first match decides. A rule with
 //! a count applies to at most that many messages. Rules do not match the packets that open or close a connection, but
@@ -11,12 +11,13 @@ use kafka::messages::ApiKey;
 use kafka::node::Channel;
 use kafka::time::Micros;
 
-/// The active message rules.
+/// The active message rules: injected faults that hold, delay or drop the messages that match.
 #[derive(Clone, Default)]
 pub struct MessageRules {
     rules: Vec<Rule>,
     next: u32,
-    /// The dedicated KRaft controllers. A rule matches fetches of the metadata log only if it names one of these nodes.
+    /// The dedicated KRaft controllers. An injected message fault applies to fetches of the metadata log only if it
+    /// names one of these nodes.
     pub(crate) controllers: Vec<NodeId>,
 }
 
@@ -28,21 +29,21 @@ struct Rule {
     taken: u32,
 }
 
-/// What the message rules decide for one message.
+/// What the injected message faults do with one message: send, delay, hold or drop it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// No rule matches, so the message is sent normally.
+    /// No injected fault matches the message, so it is sent normally.
     Send,
     /// The message is delayed by this duration.
     Late(Micros),
-    /// The message is held until this rule is removed.
+    /// The message is held until the injected fault with this id is removed.
     Hold(MessageRuleId),
     /// The message is lost, and its connection breaks.
     Lose,
 }
 
 impl MessageRules {
-    /// Adds a rule after all existing rules.
+    /// Adds a rule that holds, delays or drops matching messages. It is checked after all existing rules.
     pub fn add(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = MessageRuleId(self.next);
         self.next += 1;
@@ -50,22 +51,23 @@ impl MessageRules {
         id
     }
 
-    /// Removes a rule. Does nothing if the rule has already been removed.
+    /// Removes a rule that holds, delays or drops messages. Does nothing if the rule has already been removed.
     pub fn remove(&mut self, id: MessageRuleId) {
         self.rules.retain(|rule| rule.id != id);
     }
 
-    /// Returns the number of messages that an active rule has matched.
+    /// Returns the number of messages that an active rule has held, delayed or dropped.
     pub fn taken(&self, id: MessageRuleId) -> u32 {
         self.rules.iter().find(|rule| rule.id == id).map_or(0, |rule| rule.taken)
     }
 
-    /// Returns whether there are no active rules.
+    /// Returns whether no rule that holds, delays or drops messages is active.
     pub fn is_empty(&self) -> bool {
         self.rules.is_empty()
     }
 
-    /// Returns the verdict for a message of a call from `opener` to `acceptor`, and counts it for the matching rule.
+    /// Decides whether to send, delay, hold or drop a request from `opener` to `acceptor`, or its response. Counts the
+    /// message for the rule that matches.
     #[inline]
     pub fn judge(
         &mut self,

@@ -1,5 +1,6 @@
 //! The cluster metadata: each partition's leader, ISR and assignment. It is stored in ZooKeeper or in the KRaft
-//! metadata log. Checkers, stories, statistics and conditions read it through this module, and depend on neither store.
+//! metadata log. Checkers, reports, statistics and scenario conditions read it through this module, and depend on
+//! neither store.
 
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
 use kafka::metadata::image::{Change, MetadataImage};
@@ -10,7 +11,7 @@ use kafka::zookeeper::ZooKeeper;
 use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Settings by name.
+/// The values of configuration settings, by name.
 pub type Settings = BTreeMap<String, String>;
 
 /// Read access to the cluster metadata, whether ZooKeeper or the KRaft metadata log stores it.
@@ -31,12 +32,12 @@ pub trait ControlPlane {
     }
     /// Returns whether any partition is being reassigned.
     fn is_moving(&self) -> bool;
-    /// Returns a counter of the changes to any partition's state or assignment.
+    /// Returns a number that increases with every change to any partition's leader, ISR or assignment.
     fn partition_states_version(&self) -> u64;
     /// Returns the partitions that may have changed since `partition_states_version` was `version`, or `None` if
     /// unknown.
     fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>>;
-    /// Returns a counter of the changes to assignments.
+    /// Returns a number that increases with every change to a replica assignment.
     fn assignments_version(&self) -> u64;
     /// Returns the epoch of the newest controller.
     fn controller_epoch(&self) -> ControllerEpoch;
@@ -115,9 +116,9 @@ pub struct Agreed {
     states_version: u64,
     assignments_version: u64,
     unfenced_version: u64,
-    /// The partitions that changed when `states_version` last grew, in order.
+    /// The partitions that changed when `states_version` last increased, in order.
     last_changed: Vec<TopicPartition>,
-    /// The controller process that was read last: its node and incarnation number.
+    /// The KRaft controller whose metadata was read last: its node and incarnation number.
     source: Option<(NodeId, u32)>,
 }
 
@@ -142,7 +143,7 @@ impl Agreed {
         self.states_version + self.epoch.0.unsigned_abs() as u64
     }
 
-    /// Returns whether a controller has committed records that have not been read yet.
+    /// Returns whether a KRaft controller has committed records that this copy of the metadata does not include yet.
     pub(super) fn is_behind(&self, controller: &QuorumController) -> bool {
         controller.committed_to() > self.committed_to
     }
@@ -162,7 +163,8 @@ impl Agreed {
         self.unfenced_version
     }
 
-    /// Updates this state from a controller's committed metadata. `source` identifies the controller's process.
+    /// Updates this copy of the metadata from a KRaft controller's committed metadata. `source` identifies the
+    /// controller's process.
     pub(super) fn read(
         &mut self,
         source: (NodeId, u32),
@@ -170,7 +172,8 @@ impl Agreed {
         raft: &RaftClient,
         now: Time,
     ) {
-        // A different process may have a different history, if the quorum has lost committed records.
+        // A different controller process may have a different metadata history, if the quorum has lost committed
+        // records.
         let same_source = self.source.replace(source) == Some(source);
         let changes = controller.committed_changes_since(self.committed_to).filter(|_| same_source);
         self.committed_to = controller.committed_to();
@@ -183,7 +186,7 @@ impl Agreed {
         }
     }
 
-    /// Copies from the image what these changes concern, or everything if the changes are not known.
+    /// Copies the parts of the metadata image that `changes` affect, or the whole image if `changes` is `None`.
     fn update(&mut self, image: &MetadataImage, changes: Option<&[Change]>) {
         let (mut partitions, mut topics) = (BTreeSet::new(), BTreeSet::new());
         for change in changes.unwrap_or_default() {
@@ -222,7 +225,7 @@ impl Agreed {
         self.topic_ids.insert(topic, *id);
     }
 
-    /// Returns whether the partition has changed.
+    /// Copies one partition's state from the metadata image, and returns whether that state has changed.
     fn update_partition(&mut self, of: TopicPartition, image: &MetadataImage) -> bool {
         let before = self.partitions.remove(&of);
         let now = image.partition(of).map(|now| {

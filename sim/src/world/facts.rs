@@ -1,4 +1,5 @@
-//! The types that the kernel, checkers, stories and metrics exchange, so that none of them depends on another.
+//! The types that the simulation kernel, the checkers, the event recorder and the metrics exchange, so that none of
+//! them depends on another.
 //!
 //! 1. An event has a number, [`EventId`].
 //! 2. During an event, the kernel reports each [`Fact`] to the recorder and the metrics.
@@ -31,10 +32,10 @@ pub enum LifeEvent {
     DiskDamaged,
 }
 
-/// One fact that the kernel reports to the recorder.
+/// Something that happened during an event, such as a command or a sent message, as reported to the event recorder.
 #[derive(Clone, Debug)]
 pub enum Fact<'a> {
-    /// A node emitted this note.
+    /// A node emitted this [`Note`], which describes what the node did.
     Note(&'a Note),
     /// A node was given this command.
     Command(&'a Command),
@@ -42,11 +43,11 @@ pub enum Fact<'a> {
     Delivery(&'a Delivery),
     /// A lifecycle event of a process, with the exit reason if the process exited by itself.
     Life(LifeEvent, Option<ExitReason>),
-    /// Something happened to a request.
+    /// A request was sent, delivered, held or lost.
     Request {
-        /// The receiver. The node of the fact is the sender.
+        /// The receiver of the request. The sender is the node for which this [`Fact`] is reported.
         to: NodeId,
-        /// The channel that carries the request.
+        /// The sender's connection ([`Channel`]) that carries the request.
         channel: Channel,
         /// The API version.
         version: i16,
@@ -55,7 +56,7 @@ pub enum Fact<'a> {
         /// What happened to the request.
         event: MessageEvent,
     },
-    /// Something happened to a response. The node of the fact is the sender.
+    /// A response was sent, delivered, held or lost. Its sender is the node for which this [`Fact`] is reported.
     Response {
         /// The receiver of the response.
         to: NodeId,
@@ -64,13 +65,13 @@ pub enum Fact<'a> {
         /// What happened to the response.
         event: MessageEvent,
     },
-    /// The state of a channel changed, as seen by the node that opened it.
+    /// The state of a connection changed, as seen by the node that opened it.
     Channel {
-        /// The node at the other end of the channel.
+        /// The node at the other end of the connection.
         to: NodeId,
-        /// The channel whose state changed.
+        /// The connection ([`Channel`]) whose state changed.
         channel: Channel,
-        /// The change of state.
+        /// How the state of the connection changed.
         event: &'a ChannelEvent,
     },
     /// A client has been waiting for a long time and is still waiting.
@@ -82,7 +83,7 @@ pub enum Fact<'a> {
 pub struct Wait {
     /// What the client is waiting for, such as a response from a broker.
     pub what: String,
-    /// The partition concerned, if any.
+    /// The partition that the client's wait concerns, if any.
     pub partition: Option<TopicPartition>,
     /// The reason for the delay, such as that the broker's machine is off.
     pub why: String,
@@ -95,11 +96,11 @@ pub enum MessageEvent {
     Sent,
     /// The message was delivered to the receiving process.
     Arrived,
-    /// A message rule holds the message.
+    /// An injected fault holds the message back.
     Held,
-    /// The rule that held the message was removed.
+    /// The injected fault that held the message back was removed.
     Released,
-    /// The message was dropped by a rule, or lost because its connection is closed.
+    /// The message was dropped by an injected fault, or lost because its connection is closed.
     Lost,
 }
 
@@ -131,11 +132,11 @@ pub struct Observed<'a> {
 pub enum Handed {
     /// Records were given to a producer to send.
     Records {
-        /// The application's id for the send.
+        /// The id that the application gave to this call of `send()`.
         send: SendId,
         /// The target partition.
         partition: TopicPartition,
-        /// The name of the first record.
+        /// The name that identifies the first of the records in checks and reports.
         record: RecordName,
         /// The number of records.
         count: usize,
@@ -148,7 +149,7 @@ pub enum Handed {
     Deletion(TopicPartition, Offset),
     /// The operator requested the deletion of this topic.
     TopicDeletion(Topic),
-    /// A transactional call was made on a producer.
+    /// The application called a transaction method of its producer, such as `commitTransaction()`.
     Transaction(TransactionCommand),
 }
 
@@ -174,22 +175,22 @@ impl Handed {
     }
 }
 
-/// Selects the messages that a `hold`, `delay` or `drop` applies to.
+/// Selects the messages that an injected `hold`, `delay` or `drop` fault applies to.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MessageMatch {
-    /// The API to match. `None` matches any API.
+    /// The API whose messages the fault applies to. `None` matches any API.
     pub api: Option<ApiKey>,
-    /// Whether to match requests or their responses.
+    /// Whether the fault applies to requests or to their responses.
     pub side: Side,
-    /// The node that sends the *request*. `None` matches any node.
+    /// The node that sends the *request*, even if the fault applies to the response. `None` matches any node.
     pub from: Option<NodeId>,
-    /// The node that receives the *request*. `None` matches any node.
+    /// The node that receives the *request*, even if the fault applies to the response. `None` matches any node.
     pub to: Option<NodeId>,
-    /// The maximum number of messages to match. `None` means no limit.
+    /// The maximum number of messages that the fault applies to. `None` means no limit.
     pub count: Option<u32>,
 }
 
-/// The request side or the response side of a call.
+/// Whether an injected fault applies to a request or to its response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Side {
     /// The request, from the caller to the server.
@@ -198,10 +199,10 @@ pub enum Side {
     Response,
 }
 
-/// What a message rule does to a matching message.
+/// What an injected fault does to a matching message: hold, delay or drop it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MessageFate {
-    /// The message, and everything after it on its connection, is held until the rule is removed.
+    /// The message, and everything after it on its connection, is held until the fault is removed.
     Hold,
     /// The message is delayed by this duration, which also holds up later messages on its connection.
     Delay(Micros),
@@ -209,7 +210,7 @@ pub enum MessageFate {
     Drop,
 }
 
-/// The id of a message rule, used to remove the rule.
+/// The id of an injected fault that holds, delays or drops messages. It is used to remove the fault.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MessageRuleId(pub u32);
 
@@ -226,21 +227,21 @@ pub enum DiskFault {
     WrittenBack,
     /// One bit of a file is flipped.
     Rot {
-        /// Path below the log directory, such as `orders-0/00000000000000000000.log`.
+        /// The file's path below the log directory, such as `orders-0/00000000000000000000.log`.
         file: String,
-        /// Byte position; negative counts from the end.
+        /// The position of the corrupted byte in the file. A negative position counts from the end.
         position: i64,
     },
     /// Reading a file fails with EIO, as with a bad sector, or works again.
     Unreadable {
-        /// Path below the log directory.
+        /// The file's path below the log directory.
         file: String,
         /// Whether reads of the file fail.
         fails: bool,
     },
     /// A file disappears from the disk.
     Lose {
-        /// Path below the log directory, such as `replication-offset-checkpoint`.
+        /// The file's path below the log directory, such as `replication-offset-checkpoint`.
         file: String,
     },
     /// All data is lost, as if the disk were replaced.

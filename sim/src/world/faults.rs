@@ -1,4 +1,4 @@
-//! The faults that can be injected into a world. Each fault is one event and takes effect immediately.
+//! The faults that can be injected into a simulated cluster. Each fault is one event and takes effect immediately.
 
 use super::facts::LifeEvent;
 use super::nodes::Status;
@@ -116,8 +116,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Returns whether no fault is active: no link is cut, no message rule exists, no process is paused or slowed down,
-    /// and all disks work. Processes that are down are ignored.
+    /// Returns whether no fault is active: no link is cut, no messages are being held, delayed or dropped, no process
+    /// is paused or slowed down, and all disks work. Processes that are down are ignored.
     pub fn is_undisturbed(&self) -> bool {
         let Kernel { network, machines, .. } = &self.kernel;
         !network.links.any_cut()
@@ -153,7 +153,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Multiplies the CPU time of the node's steps by `factor`. 1 is normal speed.
+    /// Multiplies the CPU time that the node needs for each input by `factor`. 1 is normal speed.
     pub fn slow_cpu(&mut self, node: NodeId, factor: u32) {
         let id = self.fault(Code::SlowCpu, node, &[u64::from(factor)]);
         self.kernel.machines[usize::from(node.0)].slow = factor.max(1);
@@ -185,7 +185,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Undoes `cut` for this direction, and for the opposite direction if both were cut together.
+    /// Restores a link that `cut` has blocked, in this direction, and in the opposite one if both were cut together.
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
         let id = self.fault(Code::Heal, from, &[u64::from(to.0)]);
         let now = self.nodes.now;
@@ -227,7 +227,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Adds a message rule, which applies to messages sent afterwards.
+    /// Adds a rule that holds, delays or drops the matching messages that are sent afterwards.
     pub fn add_message_rule(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = self.fault(Code::AddRule, NodeId::ZOOKEEPER, &rule_numbers(&matches, fate));
         let rule = self.kernel.network.rules.add(matches, fate);
@@ -235,7 +235,7 @@ impl World {
         rule
     }
 
-    /// Removes a message rule and sends the messages that it held.
+    /// Removes a rule that holds, delays or drops messages, and sends the messages that it held.
     pub fn remove_message_rule(&mut self, rule: MessageRuleId) {
         let id = self.fault(Code::RemoveRule, NodeId::ZOOKEEPER, &[u64::from(rule.0)]);
         let now = self.nodes.now;
@@ -278,7 +278,7 @@ impl World {
         true
     }
 
-    /// Starts the event for a fault: hashes it and adds it to the timeline.
+    /// Starts the simulation event for an injected fault: adds the fault to the run hash and to the timeline.
     fn fault(&mut self, code: Code, node: NodeId, numbers: &[u64]) -> EventId {
         let cause = self.kernel.scheduler.cause;
         let id = self.begin(EventKind::Fault, node, cause, code as u32);

@@ -34,14 +34,16 @@ use nodes::{NodeSlot, Nodes, Process, Status};
 use spec::{NodeKind, NodeSpec, WorldSpec};
 use std::sync::Arc;
 
-/// The seed of a run, and what is recorded and checked. Recording and checking do not change the hash.
+/// The seed of a run, and whether its events are recorded and checked. Recording and checking do not change the run
+/// hash.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
-    /// The trial's seed. Seed 0 has a fixed latency without jitter.
+    /// The seed of the run. Seed 0 has a fixed network latency without jitter.
     pub seed: u64,
-    /// Whether notes and messages are recorded for a story.
+    /// Whether the nodes' messages and notes on their actions are recorded, so that the story of the run can be
+    /// printed.
     pub record: bool,
-    /// Whether properties are checked.
+    /// Whether correctness properties, such as that no acknowledged record is lost, are checked.
     pub check: bool,
 }
 
@@ -50,9 +52,9 @@ pub struct RunOptions {
 pub struct World {
     /// The processes of all nodes.
     pub nodes: Nodes,
-    /// The checkers of the properties.
+    /// The checkers of the correctness properties.
     pub checks: Checks,
-    /// Records the events for the story.
+    /// Records the events from which the story of the run is printed.
     pub recorder: Recorder,
     /// The metrics of clients and brokers, if enabled.
     pub metrics: Metrics,
@@ -60,18 +62,19 @@ pub struct World {
     pub outages: Outages,
     /// The timeline of the cluster state after every event, if enabled.
     pub moments: Option<Box<Moments>>,
-    /// Whether the seed sets the phases of periodic tasks when the story starts.
+    /// Whether the seed shifts the times at which periodic tasks, such as ZooKeeper pings, run once the scenario
+    /// starts.
     phases_are_drawn: bool,
-    /// The remaining state: event queue, network, machines and hash.
+    /// The rest of the simulation's state: event queue, network, machines and run hash.
     pub(crate) kernel: Kernel,
 }
 
-/// Why a run stopped before its condition was met.
+/// Why a run stopped before the condition that it waited for was met.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Stopped {
-    /// Virtual time ran out.
+    /// The run reached its limit on virtual time.
     TimeOut,
-    /// The event budget ran out.
+    /// The run reached its limit on the number of events.
     EventBudget,
     /// No further events are scheduled.
     Idle,
@@ -83,7 +86,7 @@ impl World {
         self.kernel.machines[usize::from(node.0)].spin.is_some()
     }
 
-    /// Creates a world at time zero. Each node starts at its [`spec::NodeSpec::starts_at`].
+    /// Creates a simulated cluster at time zero. Each node starts at its [`spec::NodeSpec::starts_at`].
     pub fn new(spec: &WorldSpec, options: &RunOptions) -> World {
         let brokers: Vec<NodeId> = (0..spec.nodes.len())
             .filter(|index| spec.nodes[*index].kind.is_broker())
@@ -95,7 +98,7 @@ impl World {
         })
     }
 
-    /// Creates a world with custom processes. `make` returns the initial state of each node's process.
+    /// Creates a simulated cluster with custom processes. `make` returns the initial state of each node's process.
     pub fn with_processes(
         spec: &WorldSpec,
         options: &RunOptions,
@@ -165,13 +168,14 @@ impl World {
         self.kernel.machines[usize::from(node.0)].pristine = Arc::clone(&slot.process);
     }
 
-    /// Orders simultaneous events at random from now on, so that exploration covers both orders. Messages on one
-    /// channel are never reordered.
+    /// Orders simultaneous events at random from now on, so that random testing covers both orders. Messages on one
+    /// connection are never reordered.
     pub fn draw_ties(&mut self) {
         self.kernel.scheduler.draw_ties();
     }
 
-    /// Uses a different seed for all further random values, so that a fork continues differently from the same past.
+    /// Uses a different seed for all further random values, so that a clone of the simulation continues differently
+    /// from the original.
     pub fn reseed(&mut self, seed: u64) {
         self.kernel.scheduler.reseed(seed);
     }
@@ -191,20 +195,22 @@ impl World {
         self.kernel.events
     }
 
-    /// Returns a number that increases whenever a part in `looks_at` changes. Callers can skip work while it is
-    /// constant.
+    /// Returns a number that increases whenever a part of the cluster state that `looks_at` selects changes. Callers
+    /// need not evaluate a condition again while the number is constant.
     #[inline]
     pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
-        // The kernel's counters include every write to ZooKeeper, so only KRaft metadata must be added.
+        // The kernel's count of changes includes every write to ZooKeeper, so only changes to the KRaft metadata must
+        // be added.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
-    /// Starts collecting metrics. This does not change the hash.
+    /// Starts collecting metrics. This does not change the run hash.
     pub fn measure(&mut self) {
         self.metrics.keep(&self.nodes);
     }
 
-    /// Records the timeline and its metrics from the start of the story. This does not change the hash.
+    /// Records a timeline of the cluster state and its metrics from the start of the scenario. This does not change the
+    /// run hash.
     pub fn keep_moments(&mut self) {
         self.measure();
         self.moments = Some(Box::default());
@@ -216,7 +222,7 @@ impl World {
         Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
     }
 
-    /// Returns whether the recorder or the metrics need to receive facts.
+    /// Returns whether events are recorded or metrics are collected. Otherwise no [`facts::Fact`] needs to be reported.
     #[inline]
     pub(crate) fn is_watched(&self) -> bool {
         self.recorder.is_on() || self.metrics.is_on()

@@ -1,4 +1,4 @@
-//! The processes of a world, with read access for checkers, conditions and reports.
+//! The processes of a simulated cluster, with read access for checkers, scenario conditions and reports.
 
 use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
@@ -64,7 +64,8 @@ impl Process {
     }
 }
 
-/// The role of a process in the cluster, apart from its replicas. A step that changes it increases the world's version.
+/// The role of a process in the cluster, apart from its replicas. Scenario conditions are evaluated again when it
+/// changes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ProcessRole {
     /// ZooKeeper, with the zxid of its last transaction.
@@ -134,7 +135,7 @@ pub struct NodeSlot {
 /// All nodes, by `NodeId`.
 #[derive(Clone, Default)]
 pub struct Nodes {
-    /// The slots; the index is the `NodeId`.
+    /// The name, status and process of each node. The index is the `NodeId`.
     pub slots: Vec<NodeSlot>,
     /// The current virtual time.
     pub now: Time,
@@ -143,7 +144,7 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// Returns the slot of a node.
+    /// Returns the name, status and process of a node.
     pub fn slot(&self, node: NodeId) -> &NodeSlot {
         &self.slots[usize::from(node.0)]
     }
@@ -167,7 +168,8 @@ impl Nodes {
         }
     }
 
-    /// Returns whether a starting broker is not yet listening for this channel. A controller in the same process is.
+    /// Returns whether a broker that is still starting refuses connections for this [`Channel`]. A KRaft controller in
+    /// the same process already accepts its connections.
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
         let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
@@ -176,7 +178,8 @@ impl Nodes {
     /// Returns a broker's replica of a partition, unless its log has the id of a deleted topic.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
-        // With ZooKeeper a topic is deleted only after its active replicas are, so skip the slow id lookup for those.
+        // With ZooKeeper, a topic is deleted only after its active replicas are. Skip the slow topic id lookup for an
+        // active replica.
         let may_be_deleted = !self.has_zookeeper() || view.role == Role::Idle;
         let id = view.log.topic_id().filter(|_| may_be_deleted);
         id.is_none_or(|id| Some(id) == self.control_plane().topic_id(partition.topic)).then_some(view)
@@ -257,8 +260,8 @@ impl Nodes {
         (0..self.slots.len()).filter_map(active).max_by_key(|(_, epoch)| *epoch)
     }
 
-    /// Reads newly committed metadata from a node after its step, if the node is a KRaft controller. Returns whether it
-    /// is one.
+    /// Reads newly committed metadata from a node that has just handled an input, if the node is a KRaft controller.
+    /// Returns whether the node is a KRaft controller.
     #[inline]
     pub(crate) fn read_committed_metadata(&mut self, node: NodeId) -> bool {
         let Some(agreed) = &mut self.agreed else { return false };

@@ -1,5 +1,5 @@
-//! Starts the story: outages and metrics are counted from this point, and the seed can set the phases of periodic
-//! tasks.
+//! Marks the start of the scenario: outages and metrics are counted from this point, and the seed can set the phase of
+//! each periodic task (when it runs within its period).
 //!
 //! How long a partition has no leader after its broker dies depends on when that broker last pinged ZooKeeper, and on
 //! when ZooKeeper checks for expired sessions. In a new cluster both happen at the same time in every run, which gives
@@ -18,16 +18,17 @@ use kafka::phases::Periodic;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The number that identifies the phase shift in the run hash. It follows the numbers of the faults.
+/// The number that represents the shifting of periodic tasks in the run hash. It follows the numbers of the fault
+/// kinds.
 const CODE: u32 = 16;
 
 impl World {
-    /// Lets the seed set the phases of all periodic tasks when the story starts.
+    /// Lets the seed choose when, within its period, each periodic task runs once the scenario starts.
     pub fn draw_phases(&mut self) {
         self.phases_are_drawn = !self.kernel.scheduler.calm;
     }
 
-    /// Starts the story at the current time.
+    /// Marks the current time as the start of the scenario, from which outages and metrics are counted.
     pub fn begin_story(&mut self) {
         if self.phases_are_drawn {
             self.shift_phases();
@@ -61,7 +62,7 @@ impl World {
                 Process::Producer(producer) => producer.shift_phases(now, &phase),
                 Process::Consumer(consumer) => consumer.shift_phases(now, &phase),
                 Process::Operator(operator) => operator.shift_phases(now, &phase),
-                // A KRaft controller needs no shift, because its Raft timeouts are already random.
+                // A KRaft controller's timers need no random shift, because its Raft timeouts are already random.
                 Process::Controller(_) | Process::Custom(_) => {}
             }
             let machine = &mut self.kernel.machines[index];

@@ -1,4 +1,4 @@
-//! The specification of a world: its nodes, network and disks.
+//! The specification of a simulated cluster: its nodes, network and disks.
 
 use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
@@ -6,8 +6,8 @@ use kafka::ids::BrokerId;
 use kafka::metadata::features::Levels;
 use kafka::time::{Micros, Time};
 
-/// The specification of a world. A node's index is its `NodeId`. Node 0 is ZooKeeper, and never starts in a KRaft
-/// cluster.
+/// The specification of a simulated cluster. A node's index is its `NodeId`. Node 0 is ZooKeeper, and never starts in a
+/// KRaft cluster.
 #[derive(Clone, Debug)]
 pub struct WorldSpec {
     /// The nodes of the cluster.
@@ -16,7 +16,7 @@ pub struct WorldSpec {
     pub network: NetworkSpec,
     /// The disk parameters of all nodes.
     pub disks: DiskSpec,
-    /// The CPU time of one step of a node.
+    /// The CPU time that a node needs to handle one input, such as a request.
     pub step_cost: Micros,
     /// The wall clock at time 0, in milliseconds since 1970.
     pub epoch_millis: i64,
@@ -66,7 +66,7 @@ impl NodeKind {
     }
 }
 
-/// The parameters of all disks in a world.
+/// The parameters of all disks in a simulated cluster.
 #[derive(Copy, Clone, Debug)]
 pub struct DiskSpec {
     /// Which directory operations and truncations a flush makes durable.
@@ -96,7 +96,7 @@ impl Default for DiskSpec {
     }
 }
 
-/// The initial parameters of all links.
+/// The initial parameters of all network links.
 #[derive(Clone, Debug)]
 pub struct NetworkSpec {
     /// The one-way latency.

@@ -1,4 +1,4 @@
-//! Exports the disks of a world as real files that Kafka's tools can read: `kafka-dump-log.sh --files
+//! Exports the simulated disks as real files that Kafka's tools can read: `kafka-dump-log.sh --files
 //! broker-0/kafka-logs/...`.
 
 use super::World;

@@ -1,4 +1,4 @@
-//! Runs a scenario in each release that has a verdict, and prints the results.
+//! Runs a scenario in each Kafka release for which it has an expected result (`verdicts`), and prints the results.
 //!
 //! It uses seed 3. Any seed except 0 would do: seed 0 has no network jitter.
 

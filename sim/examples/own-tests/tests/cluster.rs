@@ -6,8 +6,8 @@ fn nothing_acknowledged_is_lost() {
     trial::explore("elections").era("3.9").property("acked-durable").trials(50).check();
 }
 
-/// Runs random election faults with your own settings. `.cluster("my-cluster.json")` uses a scenario file's whole
-/// cluster.
+/// Runs random election faults with your own settings. To use the whole cluster definition of a scenario file instead,
+/// call `.cluster("my-cluster.json")`.
 #[test]
 fn nothing_acknowledged_is_lost_with_my_settings() {
     trial::explore("elections")
@@ -18,13 +18,13 @@ fn nothing_acknowledged_is_lost_with_my_settings() {
         .check();
 }
 
-/// Runs your own scenario with many seeds. Every seed must reach the expected verdict.
+/// Runs your own scenario with many seeds. Every seed must give the result that the scenario expects (`verdicts`).
 #[test]
 fn a_record_outlives_its_leader() {
     trial::scenario("scenarios/outlives-its-leader.json").seeds(0..20).check();
 }
 
-/// Checks that the scenario's verdict still holds with a different setting.
+/// Checks that the scenario still gives its expected result with a different setting.
 #[test]
 fn one_replica_in_sync_is_enough_for_this_story() {
     trial::scenario("scenarios/outlives-its-leader.json").era("3.9").set("min.insync.replicas", "1").check();

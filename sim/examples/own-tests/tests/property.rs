@@ -1,5 +1,5 @@
-//! Your own properties over random plans: proptest generates a plan, shrinks it on failure, and prints it as a
-//! scenario.
+//! Tests your own properties with random fault plans: proptest generates a plan, shrinks it on failure, and prints it
+//! as a scenario.
 
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use trial::strategies::plans;
 proptest! {
     #![proptest_config(ProptestConfig { cases: 30, ..ProptestConfig::default() })]
 
-    /// No send waits for its acknowledgement longer than `delivery.timeout.ms` (two minutes by default).
+    /// No record waits for its acknowledgement longer than `delivery.timeout.ms` (two minutes by default).
     #[test]
     fn nobody_waits_forever(plan in plans("network").era("3.9")) {
         let run = plan.run();
