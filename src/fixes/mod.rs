@@ -42,16 +42,17 @@ pub struct Fix {
     pub after: &'static str,
     /// The location of the fix in Kafka's source.
     pub place: &'static str,
-    /// The optional last column: `kraft`, `price`, or empty.
+    /// The optional last column of the fix's line: `kraft` (only KRaft clusters have the bug), `price` (the change
+    /// makes something worse), or empty.
     mark: &'static str,
 }
 
 /// Whether a fix is in the brokers or in the clients.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Side {
-    /// Brokers and controllers.
+    /// The fix is in the brokers or controllers.
     Broker,
-    /// Producers, consumers and admin tools.
+    /// The fix is in the producers, consumers or admin tools.
     Client,
 }
 
@@ -69,11 +70,11 @@ pub enum Weight {
 /// How the simulator models a fix.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Here {
-    /// These rules model the behaviour before and after the fix.
+    /// These release-dependent rules model the behaviour before and after the fix.
     Rules(Vec<&'static str>),
-    /// A setting's default differs by release.
+    /// The simulator models the fix as a setting whose default differs by release.
     Settings,
-    /// The simulator's code differs by release, without a rule.
+    /// The simulator's code models the fix by release, but has no named rule that a scenario could override.
     Code,
     /// The fix is not modelled, for this reason.
     Left(WhyNot),
@@ -86,15 +87,15 @@ macro_rules! reasons {
         pub enum WhyNot { $(#[doc = $text] $reason,)* }
 
         impl WhyNot {
-            /// All reasons.
+            /// All reasons why the simulator does not model a fix.
             pub const ALL: &'static [WhyNot] = &[$(WhyNot::$reason,)*];
 
-            /// Returns the reason's name in the `.tsv` files.
+            /// Returns the short name that `brokers.tsv` and `clients.tsv` use for this reason not to model a fix.
             pub fn name(self) -> &'static str {
                 match self { $(WhyNot::$reason => $name,)* }
             }
 
-            /// Returns the reason as a sentence for users.
+            /// Returns a sentence that tells users why the fix is not modelled.
             pub fn text(self) -> &'static str {
                 match self { $(WhyNot::$reason => $text,)* }
             }
@@ -126,7 +127,8 @@ reasons! {
 }
 
 impl Fix {
-    /// Returns all fixes: those of brokers first, by component, severity and number.
+    /// Returns all known Kafka fixes. Broker fixes come before client fixes, each sorted by component, severity and
+    /// issue number.
     pub fn all() -> &'static [Fix] {
         static ALL: LazyLock<Vec<Fix>> = LazyLock::new(|| {
             let files =
@@ -157,7 +159,7 @@ impl Fix {
         self.mark == "price"
     }
 
-    /// Returns the names of the rules that model the fix.
+    /// Returns the names of the release-dependent rules that model the fix.
     pub fn rules(&self) -> &[&'static str] {
         match &self.here {
             Here::Rules(rules) => rules,
@@ -171,7 +173,7 @@ fn parse_line(side: Side, line: &'static str) -> Fix {
     let cells: Vec<&str> = line.split('\t').collect();
     let [number, first_in, introduced, part, weight, here, before, after, place, ref mark @ ..] = cells[..]
     else {
-        panic!("nine columns are expected: {line}")
+        panic!("a line in the list of fixes must have at least nine columns: {line}")
     };
     assert!(matches!(mark, [] | ["kraft" | "price"]), "the tenth column must be `kraft` or `price`: {line}");
     let releases = |text: &str| -> Vec<Release> {

@@ -1,4 +1,5 @@
-//! Checks that the list of fixes is complete, names only existing rules, and agrees with them about releases.
+//! Checks that the list of Kafka fixes is complete, names only release-dependent rules that exist, and agrees with
+//! those rules about releases.
 
 use super::*;
 use crate::era::RELEASES;
@@ -15,14 +16,14 @@ fn release(text: &str) -> Release {
 
 #[test]
 fn a_fix_counts_from_its_first_release_on_each_branch() {
-    // Fixed in 2.8.1 and 3.0.0. The bug was introduced in 2.2.0.
+    // KAFKA-12257 was fixed in 2.8.1 and 3.0.0. The bug was introduced in 2.2.0.
     let deleted_topic = fix("KAFKA-12257");
     for (of, is_missing) in
         [("2.1.1", false), ("2.2.0", true), ("2.7.2", true), ("2.8.0", true), ("4.4.0", false)]
     {
         assert_eq!(deleted_topic.is_flaw_of(release(of)), is_missing, "{of}: {deleted_topic:?}");
     }
-    // A branch between two fixed branches does not have the fix.
+    // A release branch (2.5) between two branches that have the fix (2.4 and 2.6) does not have it.
     let branches = [release("2.4.1"), release("2.6.0")];
     let has = |of: &str| release(of).has_change(&branches);
     assert_eq!(["2.4.0", "2.4.1", "2.5.1", "2.6.0", "3.0.0"].map(has), [false, true, false, true, true]);

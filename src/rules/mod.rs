@@ -13,7 +13,8 @@
 
 use crate::era::{Release, ReleaseRange};
 
-/// Declares a rule: its description and subject, and the name, source and release ranges of each value.
+/// Declares a rule (a behaviour that differs between Kafka releases): its description and subject, and the name, KIP or
+/// KAFKA number and release ranges of each variant.
 macro_rules! rule {
     ($(#[doc = $doc:literal])* $rule:ident($rule_name:literal, $subject:ident) {
         $($(#[doc = $value_doc:literal])* $value:ident($name:literal, $source:literal, [$($range:expr),* $(,)?])),* $(,)?
@@ -55,13 +56,14 @@ pub mod quorum;
 pub mod replica;
 pub mod transaction;
 
-// Re-exports the rules, so that the path of a rule does not depend on the component that decides it.
+// Re-exports the release-dependent rules, so that a rule's module path does not depend on the Kafka component that it
+// belongs to.
 pub use {broker::*, client::*, controller::*, group::*, leader::*, replica::*, transaction::*};
 
-/// One value of a rule, as data.
+/// One value of a release-dependent rule, as data: a behaviour that Kafka has had, with the releases that have it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RuleValue {
-    /// The name of the value in scenario files and stories.
+    /// The name of this behaviour in scenario files and in reports, such as `to-epoch-end`.
     pub name: &'static str,
     /// The KIP or KAFKA number that introduced this behaviour, or that ended it ("before KIP-101").
     pub source: &'static str,
@@ -72,25 +74,25 @@ pub struct RuleValue {
 }
 
 impl RuleValue {
-    /// Returns the KIP or KAFKA number that introduced this value. Returns `None` if the source does not start with
+    /// Returns the KIP or KAFKA number that introduced this behaviour. Returns `None` if `source` does not start with
     /// such a number, as for an original behaviour or an unreleased design.
     pub fn brought_by(&self) -> Option<&'static str> {
         ["KIP-", "KAFKA-"].iter().any(|kind| self.source.starts_with(kind)).then_some(self.source)
     }
 }
 
-/// Declares the subjects that rules are grouped by, each with its heading.
+/// Declares the subjects by which release-dependent rules are grouped, each with its heading.
 macro_rules! subjects {
     ($($subject:ident: $heading:literal,)*) => {
-        /// The subjects that rules are grouped by, in reading order.
+        /// The subjects by which release-dependent rules are grouped, in the order in which they are listed.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum Subject { $(#[doc = $heading] $subject,)* }
 
         impl Subject {
-            /// All subjects, in reading order.
+            /// All subjects by which release-dependent rules are grouped, in the order in which they are listed.
             pub const ALL: &'static [Subject] = &[$(Subject::$subject,)*];
 
-            /// Returns the heading of this subject in the list of rules.
+            /// Returns the heading of this subject in the list of release-dependent rules.
             pub fn heading(self) -> &'static str {
                 match self { $(Subject::$subject => $heading,)* }
             }
@@ -111,58 +113,58 @@ subjects! {
     Members: "Consumer groups: members",
     Coordinators: "Consumer groups: the coordinator",
     Transactions: "Transactions",
-    Planted: "Planted bugs that a property must detect",
+    Planted: "Deliberately injected bugs that the checkers must detect",
 }
 
-/// The name, description and values that every rule provides.
+/// A behaviour that differs between Kafka releases, with its name, its description and its possible values.
 pub trait Rule: Copy + Eq + 'static {
-    /// The rule's name in scenario files and stories.
+    /// The name of the release-dependent rule in scenario files and in reports, such as `truncation`.
     const NAME: &'static str;
-    /// A sentence that says what the rule decides.
+    /// A sentence that says which behaviour of Kafka the rule decides.
     const ABOUT: &'static str;
-    /// The subject that the rule is listed under.
+    /// The subject, such as replication, under which this release-dependent rule is listed.
     const SUBJECT: Subject;
-    /// All values, oldest first.
+    /// All behaviours that this release-dependent rule can select, oldest first.
     const VALUES: &'static [(Self, RuleValue)];
 
-    /// The name of this value.
+    /// Returns the name of this behaviour in scenario files and in reports.
     fn name(self) -> &'static str {
         self.value().name
     }
 
-    /// Returns the name, source, description and release ranges of this value.
+    /// Returns the name, KIP or KAFKA number, description and release ranges of this behaviour.
     fn value(self) -> &'static RuleValue {
         let found = Self::VALUES.iter().find(|(value, _)| *value == self);
         &found.expect("every value of a rule is listed").1
     }
 
-    /// Returns the value that applies to `release`.
+    /// Returns the behaviour that Kafka has in `release`.
     fn of(release: Release) -> Self {
         let found = Self::VALUES.iter().find(|(_, value)| release.is_in(value.ranges));
         found.expect("the ranges of a rule cover every release").0
     }
 
-    /// Returns the value called `name`, if the rule has one.
+    /// Returns the behaviour called `name`, if this release-dependent rule has one.
     fn parse(name: &str) -> Option<Self> {
         Self::VALUES.iter().find(|(_, value)| value.name == name).map(|(rule, _)| *rule)
     }
 }
 
-/// A rule as data: for `trial eras --list`, for error messages and for the schema.
+/// A release-dependent rule as data: for `trial eras --list`, for error messages and for the scenario schema.
 #[derive(Clone, Debug)]
 pub struct RuleInfo {
-    /// The name of the rule.
+    /// The name of the release-dependent rule, such as `truncation`.
     pub name: &'static str,
-    /// A sentence that says what the rule decides.
+    /// A sentence that says which behaviour of Kafka the rule decides.
     pub about: &'static str,
-    /// The subject that the rule is listed under.
+    /// The subject, such as replication, under which this release-dependent rule is listed.
     pub subject: Subject,
-    /// The values of the rule, oldest first.
+    /// All behaviours that this release-dependent rule can select, oldest first.
     pub values: Vec<RuleValue>,
 }
 
 impl RuleInfo {
-    /// Returns the description of rule `R`.
+    /// Returns the name, description and values of the release-dependent rule `R`.
     pub fn of<R: Rule>() -> RuleInfo {
         RuleInfo {
             name: R::NAME,
@@ -173,21 +175,21 @@ impl RuleInfo {
     }
 }
 
-/// The reason why an override of a rule is invalid.
+/// The reason why a scenario's override of a release-dependent rule is invalid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum UnknownRule {
-    /// No rule has this name.
+    /// No release-dependent rule has this name.
     Rule(String),
-    /// The rule exists, but has no value with the given name.
+    /// The release-dependent rule exists, but has no value with the given name.
     Value {
-        /// The name of the rule.
+        /// The name of the release-dependent rule.
         rule: &'static str,
-        /// The unknown value name.
+        /// The name that was given as the rule's value, and that the rule does not have.
         given: String,
     },
 }
 
-/// The rules that have two names: the original name and the plain name.
+/// The release-dependent rules that have two names, as (original name, more descriptive alias).
 const PLAIN_NAMES: &[(&str, &str)] = &[
     ("barred-follower", "wait-for-ineligible-follower"),
     ("commit-news", "metadata-high-watermark-propagation"),
@@ -211,30 +213,30 @@ const PLAIN_NAMES: &[(&str, &str)] = &[
     ("unstored-join", "join-rebalance-in-progress"),
 ];
 
-/// Returns the second, more descriptive name of the rule whose [`Rule::NAME`] is `rule`, if it has one. Input may use
-/// either name. Output uses the original name, because other programs read it.
+/// Returns the more descriptive alias of the release-dependent rule whose [`Rule::NAME`] is `rule`, if it has one.
+/// Input may use either name. Output uses the original name, because other programs read it.
 pub fn plain_name(rule: &str) -> Option<&'static str> {
     PLAIN_NAMES.iter().find(|(original, _)| *original == rule).map(|(_, plain)| *plain)
 }
 
-/// Converts the plain name of a rule to its [`Rule::NAME`]. Returns any other text unchanged.
+/// Converts the alias of a release-dependent rule to its [`Rule::NAME`]. Returns any other text unchanged.
 pub fn original_name(rule: &str) -> &str {
     PLAIN_NAMES.iter().find(|(_, plain)| *plain == rule).map_or(rule, |(original, _)| *original)
 }
 
 macro_rules! rules {
     ($($field:ident: $rule:path,)*) => {
-        /// All rules of an era.
+        /// The value of every release-dependent rule: how one Kafka release behaves, with any overrides.
         #[derive(Copy, Clone, PartialEq, Eq, Hash, Debug)]
         pub struct Rules { $(#[doc = concat!("See [`", stringify!($rule), "`].")] pub $field: $rule,)* }
 
         impl Rules {
-            /// The rules of a release.
+            /// Returns the value that each release-dependent rule has in `release`.
             pub fn of(release: Release) -> Rules {
                 Rules { $($field: Rule::of(release),)* }
             }
 
-            /// Overrides one rule by its name or its plain name.
+            /// Overrides the value of one release-dependent rule, given by its name or its alias.
             ///
             /// # Errors
             /// If there is no such rule, or no such value of it.
@@ -250,12 +252,13 @@ macro_rules! rules {
                 Err(UnknownRule::Rule(rule.to_owned()))
             }
 
-            /// The value of each rule, by name, in reading order.
+            /// Returns the name and the current value of each release-dependent rule, in the order in which they are
+            /// listed.
             pub fn values(&self) -> Vec<(&'static str, &'static str)> {
                 vec![$((<$rule as Rule>::NAME, self.$field.name()),)*]
             }
 
-            /// Every rule with all its values.
+            /// Returns every release-dependent rule with all its possible values.
             pub fn list() -> Vec<RuleInfo> {
                 vec![$(RuleInfo::of::<$rule>(),)*]
             }

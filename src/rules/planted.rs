@@ -6,19 +6,19 @@
 //!
 //! The code that makes a check calls a method of [`Planted`] to find out whether to skip it. Each value has one method.
 //!
-//! Where two checks guard against the same failure, one value removes both, because removing only one has no effect.
-//! For that reason there is no value for metadata with an old leader epoch (brokers reject a client that uses it), or
-//! for a fetch response for another position (nothing else moves the position while a fetch is in flight). There is
-//! also no value for bugs that only corruption inside a record reveals, such as skipped log recovery: no plan generates
-//! such corruption.
+//! Where two checks guard against the same failure, one planted bug removes both, because removing only one has no
+//! effect. For that reason no planted bug accepts metadata with an old leader epoch (brokers reject a client that uses
+//! it), or a fetch response for another position (nothing else moves the position while a fetch is in flight). Bugs
+//! that only corruption inside a record reveals, such as skipped log recovery, are also left out: no random fault plan
+//! generates such corruption.
 
 use crate::ids::Offset;
 
 rule! {
-    /// Which bug is planted in the brokers, the controller or the clients, to test that a property detects it. No
-    /// release has one.
+    /// Which bug is deliberately planted in the brokers, the controller or the clients, to test that a checker detects
+    /// it. No release has one.
     Planted("planted", Planted) {
-        /// No bug is planted.
+        /// No bug is deliberately planted in the brokers, the controller or the clients.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
         /// A broker accepts requests from a controller with a stale controller epoch.
         OldControllerAccepted("old-controller-accepted", "no release", []),
@@ -153,7 +153,7 @@ rule! {
 }
 
 impl Planted {
-    /// Returns whether a bug is planted.
+    /// Returns whether a bug is deliberately planted to test the checkers.
     pub fn leaves_something_out(self) -> bool {
         self != Planted::None
     }
@@ -443,7 +443,7 @@ impl Planted {
         self == Planted::PreferredOutsider
     }
 
-    /// Returns whether consumers may read one offset beyond their usual limit.
+    /// Returns whether consumers may read one offset beyond their usual limit, such as the high watermark.
     pub fn reads_one_beyond(self) -> bool {
         self == Planted::ReadsOneBeyond
     }
@@ -484,7 +484,7 @@ mod tests {
     use super::*;
     use crate::rules::Rule;
 
-    /// The query method of every planted bug.
+    /// For each planted bug, the method that returns whether that bug is active.
     const QUERIES: &[fn(Planted) -> bool] = &[
         Planted::accepts_old_controllers,
         Planted::accepts_for_a_former_life,

@@ -1,4 +1,4 @@
-//! The offset in an index entry affects only the bytes of `.index` files.
+//! Which offset a broker writes into an entry of the offset index affects only the bytes of `.index` files.
 //!
 //! The log adds an entry for the first append after `index.interval.bytes`, at the position where that append starts.
 //! Up to 1.1 the entry has the first offset of the append. From 2.0 (KAFKA-6530) it has the last offset, which is known

@@ -6,7 +6,7 @@ use crate::error::KafkaError;
 rule! {
     /// How a broker responds to requests when its only log directory fails.
     LogDirectoryFailure("log-directory-failure", Storing) {
-        /// The broker halts at once, without a response.
+        /// When its only log directory fails, the broker halts at once, without responding to requests.
         HaltsAtOnce("halts-at-once", "before KIP-112", [(Release::FIRST, Release::new(1, 0, 0))]),
         /// The broker responds with KAFKA_STORAGE_ERROR to the requests in progress. Then it halts, because it has no
         /// other log directory.

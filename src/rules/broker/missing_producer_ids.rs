@@ -7,7 +7,7 @@ use crate::error::KafkaError;
 rule! {
     /// How a broker responds to InitProducerId when it gets no producer ids from the controller.
     MissingProducerIds("missing-producer-ids", Storing) {
-        /// The broker does not respond, and the producer keeps waiting.
+        /// A broker that gets no producer ids does not respond to InitProducerId, and the producer keeps waiting.
         Nothing("nothing", "KIP-98", [(Release::FIRST, Release::new(3, 0, 0))]),
         /// The broker responds with REQUEST_TIMED_OUT.
         TimedOut("timed-out", "KAFKA-12620", [(Release::new(3, 0, 0), Release::new(3, 3, 2))]),

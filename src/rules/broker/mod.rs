@@ -1,4 +1,4 @@
-//! Rules for a broker as a process: startup, shutdown, storage and requests from the controller.
+//! Release-dependent behaviour of a broker as a process: startup, shutdown, storage and requests from the controller.
 
 pub mod broker_epoch;
 pub mod clean_marker;

@@ -14,7 +14,7 @@ rule! {
         /// The snapshot includes the new segment's first batch. If the log is truncated to that offset, the broker
         /// treats a retry of the lost batch as a duplicate.
         Ahead("ahead", "before KAFKA-6683", [(Release::new(1, 0, 0), Release::new(1, 0, 2))]),
-        /// The snapshot includes only the batches below its offset.
+        /// The producer snapshot includes only the batches below the snapshot's offset.
         AsTheLog("as-the-log", "KAFKA-6683", [
             (Release::FIRST, Release::new(1, 0, 0)),
             (Release::new(1, 0, 2), Release::NEXT),

@@ -1,7 +1,7 @@
 //! A broker that becomes controller before it registers does not count itself as alive.
 //!
 //! Up to 1.0 the controller starts first (`KafkaHealthcheck` starts last). If the broker is alone in its cluster, it
-//! marks its partitions offline, and elects itself in a new leader epoch once it has registered. Recordings of
+//! marks its partitions offline, and elects itself in a new leader epoch once it has registered. Real clusters of
 //! 0.10.2.2, 0.11.0.3 and 1.0.2 show one extra epoch for each restart. From 1.1 (KAFKA-5473) the broker registers
 //! first. The same order applies after a session expiry.
 

@@ -13,7 +13,7 @@ use crate::ids::LeaderEpoch;
 rule! {
     /// Which StopReplica requests a broker rejects as stale.
     StopReplicaCheck("stop-replica", Storing) {
-        /// The broker rejects only requests with an old controller epoch.
+        /// The broker rejects a StopReplica request only if it has an old controller epoch.
         ControllerEpoch("controller-epoch", "before KIP-570", [(Release::FIRST, Release::new(2, 6, 0))]),
         /// The broker rejects requests with an old controller epoch, or with a leader epoch that is not newer than the
         /// replica's.

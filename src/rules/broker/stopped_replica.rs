@@ -5,9 +5,9 @@ use crate::era::Release;
 rule! {
     /// What a broker does with the delayed requests of a replica when it receives StopReplica.
     StoppedReplica("stopped-replica", Storing) {
-        /// The delayed requests wait until they time out.
+        /// The delayed requests of a stopped replica wait until they time out.
         KeepsWaiting("keeps-waiting", "before KAFKA-9198", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The broker checks the delayed requests again, and fails them if the replica is gone.
+        /// On StopReplica, the broker checks the delayed requests again, and fails them if the replica is gone.
         Answers("answers", "KAFKA-9198", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }

@@ -10,12 +10,13 @@ use crate::era::Release;
 rule! {
     /// How a broker handles LeaderAndIsr if its ZooKeeper session expires while it reads a new log's topic config.
     UnreadSettings("unread-settings", Storing) {
-        /// The broker waits for a new session, and then continues with the request.
+        /// The broker waits for a new ZooKeeper session, and then continues with the LeaderAndIsr request.
         Waits("waits", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The request fails at that partition. Followers that were already processed have their new epoch, but get no
-        /// fetcher until the next election.
+        /// The LeaderAndIsr request fails at the partition whose config cannot be read. Followers that were already
+        /// processed have their new epoch, but get no fetcher until the next election.
         BreaksOff("breaks-off", "before KAFKA-9769", [(Release::new(1, 1, 0), Release::new(2, 7, 0))]),
-        /// The broker skips that partition, and processes the rest of the request.
+        /// The broker skips the partition whose config it cannot read, and processes the rest of the LeaderAndIsr
+        /// request.
         Skips("skips", "KAFKA-9769", [(Release::new(2, 7, 0), Release::NEXT)]),
     }
 }
@@ -26,7 +27,7 @@ impl UnreadSettings {
         self == UnreadSettings::Waits
     }
 
-    /// Returns whether the rest of the LeaderAndIsr request fails too.
+    /// Returns whether the rest of a LeaderAndIsr request fails if one topic's config cannot be read from ZooKeeper.
     pub fn breaks_off(self) -> bool {
         self == UnreadSettings::BreaksOff
     }

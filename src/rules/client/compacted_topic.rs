@@ -25,7 +25,8 @@ rule! {
 const KNOWS_INVALID_RECORDS: i16 = 8;
 
 impl CompactedTopic {
-    /// Returns the error as a producer sees it that uses this version of Produce.
+    /// Returns the error that a producer with this version of Produce sees for a record without a key in a compacted
+    /// topic.
     pub fn refusal(self, version: i16) -> KafkaError {
         match self {
             CompactedTopic::Corrupt => KafkaError::CorruptMessage,

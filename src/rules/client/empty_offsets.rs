@@ -8,7 +8,8 @@ rule! {
         /// The producer adds the group to the transaction, which starts the transaction at its coordinator. Then it
         /// sends a TxnOffsetCommit request without partitions.
         Sent("sent", "before KAFKA-13319", [(Release::FIRST, Release::new(3, 1, 0))]),
-        /// The call returns at once. The producer sends nothing, and does not check the state of its transaction.
+        /// `sendOffsetsToTransaction` returns at once. The producer sends nothing, and does not check the state of its
+        /// transaction.
         Skipped("skipped", "KAFKA-13319", [(Release::new(3, 1, 0), Release::NEXT)]),
     }
 }

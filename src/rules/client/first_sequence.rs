@@ -11,7 +11,7 @@ rule! {
         /// The leader accepts only 0. For any other number it assumes that it has lost the producer's state, and
         /// returns UNKNOWN_PRODUCER_ID.
         ZeroOrUnknown("zero-or-unknown", "KAFKA-5793", [(Release::new(1, 0, 0), Release::new(2, 5, 0))]),
-        /// The leader accepts any sequence number.
+        /// The leader accepts any first sequence number from a producer that it has no state for.
         Any("any", "KIP-360", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }

@@ -6,16 +6,18 @@ use crate::era::Release;
 rule! {
     /// With which partition a producer starts the next request after a request has reached `max.request.size`.
     FullRequest("full-request", Producing) {
-        /// The producer starts after the partition that did not fit, and uses one index for all brokers. It can skip
-        /// the same partition every time.
+        /// After a full request, the producer starts after the partition that did not fit, and uses one index for all
+        /// brokers. It can skip the same partition every time.
         OneTurn("one-turn", "before KAFKA-13834", [(Release::FIRST, Release::new(3, 3, 0))]),
-        /// The producer starts with the partition that did not fit, and keeps one index for each broker.
+        /// After a full request, the producer starts with the partition that did not fit, and keeps one index for each
+        /// broker.
         TurnPerBroker("turn-per-broker", "KAFKA-13834", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
 impl FullRequest {
-    /// Returns the index at which the next request starts, if the partition at `full_at` did not fit.
+    /// Returns the index of the partition with which the next Produce request starts, if the partition at `full_at` did
+    /// not fit into the previous one.
     pub fn next(self, full_at: usize) -> usize {
         match self {
             FullRequest::OneTurn => full_at + 1,

@@ -53,7 +53,7 @@ impl KeylessRecords {
         self == KeylessRecords::RoundRobin
     }
 
-    /// Returns whether the random choice may be the current partition again.
+    /// Returns whether the producer's random choice of the next partition may be the current partition again.
     pub fn may_stay(self) -> bool {
         self == KeylessRecords::UniformSticky
     }

@@ -6,7 +6,7 @@ use crate::era::Release;
 rule! {
     /// What a producer does when a broker rejects a batch of several records as too large.
     LargeBatch("large-batch", Producing) {
-        /// The producer fails all records of the batch.
+        /// The producer fails all records of a batch that the broker rejects as too large.
         Fails("fails", "before KIP-126", [(Release::FIRST, Release::new_0(11, 0, 0))]),
         /// The producer splits the batch into parts of `batch.size`. If the parts are also too large, it resends them
         /// again and again.
@@ -17,8 +17,8 @@ rule! {
 }
 
 impl LargeBatch {
-    /// Returns the maximum size of the parts, or `None` if the batch is not split. `part` is the size of the rejected
-    /// batch if it came from an earlier split.
+    /// Returns the maximum size of the parts into which a too large batch is split, or `None` if it is not split.
+    /// `part` is the size of the rejected batch if it came from an earlier split.
     pub fn split_into(self, batch_size: u64, part: Option<u64>) -> Option<u64> {
         match self {
             LargeBatch::Fails => None,

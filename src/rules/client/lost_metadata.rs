@@ -5,9 +5,9 @@ use crate::era::Release;
 rule! {
     /// When a client retries a Metadata request after it has lost the connection that it chose for the request.
     LostMetadata("lost-metadata", Clients) {
-        /// The client retries the Metadata request at once.
+        /// After losing the connection, the client retries the Metadata request at once.
         AtOnce("at-once", "before KAFKA-8933", [(Release::FIRST, Release::new(2, 4, 1))]),
-        /// The client retries the Metadata request after `retry.backoff.ms`.
+        /// After losing the connection, the client retries the Metadata request after `retry.backoff.ms`.
         AfterBackOff("after-back-off", "KAFKA-8933", [(Release::new(2, 4, 1), Release::NEXT)]),
     }
 }

@@ -35,7 +35,7 @@ pub struct Refused {
     pub is_renumbered: bool,
     /// Whether the batch's sequence number directly follows the last acknowledged one.
     pub is_due: bool,
-    /// Whether an earlier batch has expired with an unknown outcome.
+    /// Whether an earlier batch of the partition has expired with an unknown outcome.
     pub is_unresolved: bool,
     /// Whether this batch directly follows a batch that expired with an unknown outcome.
     pub follows_the_unresolved: bool,
@@ -60,7 +60,7 @@ pub enum Then {
 /// How a transactional producer handles the sequence gap that an expired batch may have left.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum GivenUp {
-    /// The producer ignores the gap: the next batch reuses the sequence number.
+    /// The producer ignores the possible gap in sequence numbers: the next batch reuses the expired batch's number.
     Forgets,
     /// The producer fails permanently, because no sequence number is safe to use.
     Ends,
@@ -92,8 +92,8 @@ impl LostSequence {
         })
     }
 
-    /// Returns the value that applies to transactional batches. A transactional producer cannot bump its epoch by
-    /// itself, so it restarts the sequence in its current epoch.
+    /// Returns how sequence errors are handled for transactional batches. A transactional producer cannot bump its
+    /// epoch by itself, so it restarts the sequence in its current epoch.
     pub fn in_transactions(self) -> LostSequence {
         if self == LostSequence::NewEpoch { LostSequence::StartAgain } else { self }
     }

@@ -1,4 +1,4 @@
-//! Rules for the behaviour of producers and consumers.
+//! Release-dependent behaviour of producers and consumers.
 
 pub mod blocking_calls;
 pub mod busy_broker;

@@ -7,8 +7,8 @@ rule! {
     NextEpoch("next-epoch", Producing) {
         /// The producer restarts every partition at sequence 0.
         FromZero("from-zero", "KAFKA-12152", [(Release::FIRST, Release::new(2, 5, 0)), (Release::new(2, 7, 1), Release::NEXT)]),
-        /// The other partitions continue their sequences. The next batch of each is rejected, which causes another
-        /// epoch bump.
+        /// After an epoch bump, the producer's other partitions continue their sequence numbers. The next batch of each
+        /// is rejected, which causes another epoch bump.
         GoOn("go-on", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 1))]),
     }
 }

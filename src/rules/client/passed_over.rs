@@ -6,9 +6,11 @@ use crate::era::Release;
 rule! {
     /// What a consumer's `poll` does when it has only skipped aborted records and transaction markers.
     PassedOver("passed-over", Clients) {
-        /// The consumer keeps waiting for records until the poll timeout.
+        /// After skipping only aborted records and markers, the consumer keeps waiting for records until the poll
+        /// timeout.
         WaitsOn("waits-on", "KIP-98", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// The consumer returns an empty result at once, so the application can check its position.
+        /// After skipping only aborted records and markers, `poll` returns an empty result at once, so the application
+        /// can check its position.
         Returns("returns", "KAFKA-12980", [(Release::new(3, 2, 0), Release::NEXT)]),
     }
 }

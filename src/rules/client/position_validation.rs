@@ -25,7 +25,7 @@ rule! {
 /// The result of validating a consumer's position against an OffsetsForLeaderEpoch response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum PositionCheck {
-    /// The leader's log still has every record below the position.
+    /// The leader's log still has every record below the consumer's position.
     Valid,
     /// The log was truncated, and diverges at this offset from the records that the consumer has read.
     TruncatedAt(Offset, Option<LeaderEpoch>),

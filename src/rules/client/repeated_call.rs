@@ -11,12 +11,14 @@ use crate::era::Release;
 rule! {
     /// What a transactional producer does when a call that timed out is repeated.
     RepeatedCall("repeated-call", Producing) {
-        /// The repeated call returns the result of the first call, whenever that completes.
+        /// A repeated transactional call returns the result of the first call, which timed out, whenever that
+        /// completes.
         TakesAnswer("takes-the-answer", "KAFKA-13412", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(3, 1, 1), Release::NEXT),
         ]),
-        /// The repeated call fails if the first call has completed in the meantime, even successfully.
+        /// A repeated transactional call fails if the first call, which timed out, has completed in the meantime, even
+        /// successfully.
         NeedsItOpen("needs-it-open", "KAFKA-7763", [(Release::new(2, 3, 0), Release::new(3, 1, 1))]),
     }
 }

@@ -6,13 +6,14 @@ use crate::era::Release;
 rule! {
     /// What an idempotent producer does when a request completes whose batch has already expired in flight.
     SameSequence("same-sequence", Producing) {
-        /// The producer stops tracking any in-flight batch with the same sequence number. That batch is then never
-        /// retried, and expires.
+        /// When the request of an expired batch completes, the producer stops tracking any in-flight batch with the
+        /// same sequence number. That batch is then never retried, and expires.
         MixedUp("mixed-up", "KAFKA-8483", [
             (Release::new(2, 3, 0), Release::new(3, 0, 2)),
             (Release::new(3, 1, 0), Release::new(3, 1, 1)),
         ]),
-        /// The producer keeps tracking other batches that have the same sequence number.
+        /// When the request of an expired batch completes, the producer keeps tracking other batches that have the same
+        /// sequence number.
         ToldApart("told-apart", "KAFKA-13794", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(3, 0, 2), Release::new(3, 1, 0)),

@@ -6,7 +6,7 @@ use crate::era::Release;
 rule! {
     /// When a client abandons a connection attempt that gets no response.
     SetupTimeout("setup-timeout", Clients) {
-        /// The client waits for the operating system's timeout, which is about two minutes.
+        /// The client waits for the operating system's connect timeout, which is about two minutes.
         OfSystem("of-system", "before KIP-601", [(Release::FIRST, Release::new(2, 7, 0))]),
         /// The attempt times out after `socket.connection.setup.timeout.ms`, but an idle producer notices only after
         /// `request.timeout.ms`.

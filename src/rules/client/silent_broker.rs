@@ -21,7 +21,8 @@ rule! {
 }
 
 impl SilentBroker {
-    /// Returns the failure count after a connection is accepted, given the count `before`.
+    /// Returns the count of failed connection attempts, which sets the reconnect backoff, after a connection is
+    /// accepted. `before` is the previous count.
     pub fn failures(self, before: u32) -> u32 {
         match self {
             SilentBroker::StartsAnew => 0,

@@ -6,9 +6,10 @@ use crate::era::Release;
 rule! {
     /// What a consumer does with the leader epoch of an offset if its metadata has no leader epochs.
     UnconfirmedEpoch("unconfirmed-epoch", Clients) {
-        /// The consumer treats its leader as stale. It discards the fetched records and waits for new metadata.
+        /// If its metadata has no leader epochs, a consumer that sees an offset's epoch treats its leader as stale. It
+        /// discards the fetched records and waits for new metadata.
         DoubtsLeader("doubts-leader", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 5, 1))]),
-        /// The consumer ignores the offset's leader epoch.
+        /// If its metadata has no leader epochs, the consumer ignores the leader epoch of an offset.
         Ignored("ignored", "KAFKA-9724", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 5, 1), Release::NEXT),

@@ -6,10 +6,11 @@ use crate::era::Release;
 rule! {
     /// Which partitions a consumer includes in the request to a leader when it validates its positions.
     ValidatedPartitions("validated-partitions", Clients) {
-        /// The consumer includes every partition that needs validation. The leader rejects those that it does not lead,
-        /// and the consumer refreshes its metadata.
+        /// The consumer's OffsetsForLeaderEpoch request includes every partition that needs validation. The leader
+        /// rejects those that it does not lead, and the consumer refreshes its metadata.
         All("all", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 5, 1))]),
-        /// The consumer includes only the partitions that this broker leads.
+        /// The consumer's OffsetsForLeaderEpoch request to a broker includes only the partitions that this broker
+        /// leads.
         ItsOwn("its-own", "KAFKA-9583", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 5, 1), Release::NEXT),

@@ -9,10 +9,10 @@ use crate::messages::alter_partition::IsrChange;
 rule! {
     /// Which ISR changes the controller accepts from a leader.
     AlterPartitionChecks("alter-partition-checks", Controlling) {
-        /// The controller accepts any change whose leader epoch is not stale. ZooKeeper checks the znode version.
+        /// The controller accepts any ISR change whose leader epoch is not stale. ZooKeeper checks the znode version.
         LeaderEpoch("leader-epoch", "KIP-497", [(Release::FIRST, Release::new(3, 3, 0))]),
-        /// The controller accepts a change only if it has the current leader epoch and version, and every member is
-        /// alive and not shutting down.
+        /// The controller accepts an ISR change only if it has the current leader epoch and version, and every member
+        /// is alive and not shutting down.
         EligibleReplicas("eligible-replicas", "KAFKA-14140, KAFKA-14154", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
@@ -20,7 +20,7 @@ rule! {
 /// The controller's decision on a proposed ISR change.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Reject the change with this error.
+    /// Reject the ISR change with this error.
     Refuse(KafkaError),
     /// The partition already has the proposed state: respond with that state.
     AlreadySo,
@@ -80,8 +80,8 @@ mod tests {
             isr: ids(&[1, 2]),
             controller_epoch: ControllerEpoch(1),
         };
-        // Columns: leader epoch, version, proposed ISR, verdict up to 3.2, verdict from 3.3. The controller holds epoch
-        // 5, version 7 and ISR [1, 2].
+        // Columns: leader epoch, version, proposed ISR, the controller's decision up to 3.2, and its decision from 3.3.
+        // The controller holds leader epoch 5, version 7 and ISR [1, 2].
         for (epoch, version, isr, older, newer) in [
             (5, 7, vec![1], Write, Write),
             (5, 7, vec![1, 2, 3], Write, Write),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 rule! {
     /// Whether the controller notices that a broker has restarted between two reads of `/brokers/ids`.
     BrokerBounce("broker-bounce", Controlling) {
-        /// The controller misses the restart, because the broker's id is still listed.
+        /// The controller misses a broker's quick restart, because the broker's id is still listed in `/brokers/ids`.
         Unseen("unseen", "before KIP-380", [(Release::FIRST, Release::new(2, 2, 0))]),
         /// The controller detects the restart by the new broker epoch, and handles it as a failure followed by a start.
         Detected("detected", "KIP-380", [(Release::new(2, 2, 0), Release::NEXT)]),

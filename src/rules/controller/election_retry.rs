@@ -5,12 +5,13 @@ use crate::era::Release;
 rule! {
     /// Which leader elections the controller repeats when ZooKeeper rejects some of the writes.
     ElectionRetry("election-retry", Controlling) {
-        /// The controller repeats only the elections whose writes were rejected.
+        /// The controller repeats only the leader elections whose ZooKeeper writes were rejected.
         Refused("refused", "KIP-460", [
             (Release::FIRST, Release::new(1, 1, 0)),
             (Release::new(2, 4, 0), Release::NEXT),
         ]),
-        /// The controller repeats all elections, so partitions whose writes succeeded get a needless new leader epoch.
+        /// If ZooKeeper rejects some writes, the controller repeats all leader elections, so partitions whose writes
+        /// succeeded get a needless new leader epoch.
         All("all", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 4, 0))]),
     }
 }

@@ -6,10 +6,10 @@ use crate::era::Release;
 rule! {
     /// What the controller does with partitions that are added to a topic that is being deleted.
     LatePartitions("late-partitions", Controlling) {
-        /// The controller ignores the added partitions, so the next controller has to delete partitions that never
-        /// existed.
+        /// The controller ignores partitions that are added to a topic being deleted, so the next controller has to
+        /// delete partitions that never existed.
         Ignored("ignored", "before KAFKA-6612", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// The controller removes the added partitions from the topic's znode.
+        /// The controller removes partitions that are added to a topic being deleted from the topic's znode.
         TakenOut("taken-out", "KAFKA-6612", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }

@@ -5,12 +5,14 @@ use crate::era::Release;
 rule! {
     /// Whether the controller tells a broker in controlled shutdown that its partitions have new leaders.
     LeavingLeader("leaving-leader", Controlling) {
-        /// The controller sends the broker LeaderAndIsr, so the broker becomes a follower before it stops.
+        /// The controller sends LeaderAndIsr to a broker in controlled shutdown, so the broker becomes a follower
+        /// before it stops.
         Told("told", "KAFKA-7482", [
             (Release::FIRST, Release::new(1, 1, 0)),
             (Release::new(2, 1, 0), Release::NEXT),
         ]),
-        /// The controller sends the broker no LeaderAndIsr, so the broker keeps acting as the leader.
+        /// The controller sends no LeaderAndIsr to a broker in controlled shutdown, so the broker keeps acting as the
+        /// leader.
         NotTold("not-told", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 1, 0))]),
     }
 }

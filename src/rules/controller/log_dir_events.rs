@@ -8,8 +8,8 @@ rule! {
     LogDirEvents("log-dir-events", Controlling) {
         /// The controller is not notified of a failed log directory. The broker halts.
         Unknown("unknown", "before KIP-112", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The controller is notified through a znode. It then sends the broker LeaderAndIsr, and the response names
-        /// the offline replicas.
+        /// The controller is notified of a failed log directory through a znode. It then sends the broker LeaderAndIsr,
+        /// and the response names the offline replicas.
         Watched("watched", "KIP-112", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }

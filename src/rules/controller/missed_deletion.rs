@@ -13,9 +13,9 @@ use crate::era::Release;
 rule! {
     /// What a broker does when it is notified that `/controller` was created, but finds it already deleted.
     MissedDeletion("missed-deletion", Controlling) {
-        /// The broker tries to become the controller.
+        /// A broker that finds `/controller` already deleted tries to become the controller.
         Runs("runs", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The broker waits for the next notification.
+        /// A broker that finds `/controller` already deleted waits for the next notification.
         Waits("waits", "KAFKA-5642", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }

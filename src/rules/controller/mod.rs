@@ -1,4 +1,4 @@
-//! Rules for the controller of a ZooKeeper-based cluster.
+//! Release-dependent behaviour of the controller of a ZooKeeper-based cluster.
 
 pub mod alter_partition_checks;
 pub mod broker_bounce;

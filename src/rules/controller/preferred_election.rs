@@ -9,9 +9,9 @@ use crate::era::Release;
 rule! {
     /// What the controller does in a preferred leader election when the preferred replica is already the leader.
     PreferredElection("preferred-election", Controlling) {
-        /// The controller leaves the partition unchanged.
+        /// If the preferred replica is already the leader, the controller leaves the partition unchanged.
         NotNeeded("not-needed", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The controller elects the same replica again, with a new leader epoch.
+        /// If the preferred replica is already the leader, the controller elects it again, with a new leader epoch.
         ElectsAgain("elects-again", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 2, 0))]),
         /// The controller skips the partition if its cached state shows that the preferred replica is the leader.
         LeftOut("left-out", "KAFKA-5692", [(Release::new(2, 2, 0), Release::NEXT)]),

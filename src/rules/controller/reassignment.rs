@@ -45,7 +45,7 @@ impl Reassignment {
     }
 
     /// Returns the target replicas if the assignment itself records a reassignment in progress. A new controller
-    /// resumes from this.
+    /// resumes the reassignment from them.
     pub fn target_in(self, assignment: &ReplicaAssignment) -> Option<Vec<BrokerId>> {
         let moves = !assignment.adding.is_empty() || !assignment.removing.is_empty();
         match self {
@@ -145,7 +145,7 @@ mod tests {
         assert_eq!(rule.to_start(&plain(&[1, 2]), &moving, &ids(&[2, 3])), ids(&[3]));
         assert_eq!(rule.to_remove(&moving, &ids(&[2, 3])), ids(&[1]));
         assert_eq!(rule.told_at_start(&moving), [(ids(&[2, 1]), false), (ids(&[3]), true)]);
-        // The target changes. Replicas that were being added do not count as original replicas.
+        // The reassignment gets a new target. Replicas that were being added do not count as original replicas.
         let again = rule.moving(&moving, &ids(&[4, 2]));
         assert_eq!((again.replicas, again.adding, again.removing), (ids(&[4, 2, 1]), ids(&[4]), ids(&[1])));
     }

@@ -6,8 +6,8 @@ use crate::era::Release;
 rule! {
     /// Whether a controller that resigns clears its list of reassignments in progress.
     ResignedMoves("resigned-moves", Controlling) {
-        /// The controller keeps the list. If it is elected again, it resumes reassignments that were cancelled in the
-        /// meantime.
+        /// A controller that resigns keeps its list of reassignments. If it is elected again, it resumes reassignments
+        /// that were cancelled in the meantime.
         Kept("kept", "before KAFKA-5310", [(Release::FIRST, Release::new_0(11, 0, 0))]),
         /// The controller clears its list of reassignments when it resigns.
         Forgotten("forgotten", "KAFKA-5310", [(Release::new_0(11, 0, 0), Release::NEXT)]),

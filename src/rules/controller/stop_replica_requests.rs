@@ -7,14 +7,15 @@ use crate::messages::stop_replica::StopReplicaPartition;
 rule! {
     /// How the controller batches a broker's replicas into StopReplica requests.
     StopReplicaRequests("stop-replica-requests", Controlling) {
-        /// The controller sends one request for all replicas that are only stopped, and one for each replica that is
-        /// deleted.
+        /// The controller sends one StopReplica request for all replicas that are only stopped, and one for each
+        /// replica that is deleted.
         GroupedUnlessDeleted("grouped-unless-deleted", "KAFKA-4420", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The controller sends one request for each replica.
+        /// The controller sends one StopReplica request for each replica.
         OneEach("one-each", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 3, 0))]),
-        /// The controller sends one request for all replicas that are deleted, and one for all that are only stopped.
+        /// The controller sends one StopReplica request for all replicas that are deleted, and one for all that are
+        /// only stopped.
         ByDeletion("by-deletion", "KAFKA-8294", [(Release::new(2, 3, 0), Release::new(2, 6, 0))]),
-        /// The controller sends one request for all replicas.
+        /// The controller sends one StopReplica request for all of a broker's replicas.
         Together("together", "KIP-570", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }

@@ -5,9 +5,11 @@ use crate::era::Release;
 rule! {
     /// When the controller acts on a change of a topic's `unclean.leader.election.enable`.
     UncleanSetting("unclean-setting", Controlling) {
-        /// The setting takes effect at the next election, whatever triggers it.
+        /// A change of `unclean.leader.election.enable` takes effect at the next election, whatever triggers that
+        /// election.
         AtNextElection("at-next-election", "before KAFKA-6835", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// The controller elects leaders for the topic's offline partitions as soon as the setting is enabled.
+        /// The controller elects leaders for a topic's offline partitions as soon as unclean leader election is
+        /// enabled.
         AtOnce("at-once", "KAFKA-6835", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }

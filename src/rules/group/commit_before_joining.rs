@@ -25,10 +25,11 @@ rule! {
 /// What a consumer does while its commit before a rejoin is in flight.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Meanwhile {
-    /// The consumer revokes its partitions and rejoins, regardless of the commit's result. Kafka does so at its next
-    /// check.
+    /// The consumer revokes its partitions and rejoins, regardless of the commit's result. A real consumer does so when
+    /// it next checks the commit.
     pub gives_up: bool,
-    /// The consumer commits again at its next check, and rejoins only after a commit that completes immediately.
+    /// The consumer commits again when it next checks the commit, and rejoins only after a commit that completes
+    /// immediately.
     pub commits_again: bool,
     /// `poll` returns records while the commit is in flight.
     pub reads: bool,

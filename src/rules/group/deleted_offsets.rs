@@ -21,7 +21,7 @@ rule! {
 }
 
 impl DeletedOffsets {
-    /// Whether pending offsets are removed by tombstones.
+    /// Returns whether the coordinator writes tombstones for the pending offsets of a deleted topic.
     pub fn has_tombstones(self) -> bool {
         self == DeletedOffsets::Tombstone
     }

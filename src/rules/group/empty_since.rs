@@ -18,7 +18,8 @@ rule! {
 }
 
 impl EmptySince {
-    /// Returns the timestamp that the coordinator loads, given the timestamp that is `written` in the log.
+    /// Returns the time at which a group became empty, as a new coordinator loads it, given the time that is `written`
+    /// in the log.
     pub fn read<T>(self, written: Option<T>) -> Option<T> {
         written.filter(|_| self == EmptySince::Known)
     }

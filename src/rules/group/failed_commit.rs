@@ -38,14 +38,14 @@ rule! {
 pub enum Refusal {
     /// The commit was not sent, because the consumer is not part of any generation.
     NotSent {
-        /// The consumer is about to join a generation.
+        /// Whether the consumer is in the middle of joining its group.
         joins: bool,
     },
     /// The coordinator returned REBALANCE_IN_PROGRESS.
     Rebalance,
     /// The coordinator returned UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION.
     NotAMember {
-        /// The commit was made in a generation that the member has left since, and it is joining the next.
+        /// Whether the commit was made in a generation that the member has since left in order to rejoin.
         has_moved_on: bool,
     },
 }

@@ -18,7 +18,7 @@ rule! {
 /// The kind of request that a loading coordinator receives.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Asks {
-    /// SyncGroup: older clients do not expect that a group is loading.
+    /// A SyncGroup request. Older clients do not expect a loading error in response to it.
     Sync,
     /// A Heartbeat request.
     Heartbeat,

@@ -1,4 +1,4 @@
-//! Rules for consumer groups: the decisions of the members and of the group coordinator.
+//! Release-dependent behaviour of consumer groups: the decisions of the members and of the group coordinator.
 
 pub mod commit_before_joining;
 pub mod commit_while_syncing;

@@ -1,8 +1,8 @@
 //! The heartbeat thread of a consumer keeps running when the application is stuck, so it must leave the group itself
 //! (KIP-62, 0.10.1).
 //!
-//! The unreleased value shows what would happen otherwise: heartbeats continue, so the coordinator considers the member
-//! healthy, and waits for it only in a rebalance.
+//! The value `stays`, which no release has, shows what would happen otherwise: heartbeats continue, so the coordinator
+//! considers the member healthy, and waits for it only in a rebalance.
 
 use crate::era::Release;
 

@@ -1,7 +1,8 @@
 //! The sticky assignors compute different assignments in different releases. They differ in how they resolve claims
 //! (the partitions that a member reports as owned), and in how they distribute the remaining partitions.
 //!
-//! Each release that changed the assignments has its own value. Each method reports one difference.
+//! The rule has one value for each release that changed the assignments. Each method reports one difference between
+//! them.
 
 use crate::era::Release;
 
@@ -46,44 +47,47 @@ impl StickyAssignor {
         self == StickyAssignor::AsClaimed
     }
 
-    /// Returns whether ownership claims have a generation, so that the newer claim wins.
+    /// Returns whether a member's claim to own a partition has a generation, so that the newer of two claims wins.
     pub fn compares_claims(self) -> bool {
         self >= StickyAssignor::NewestGeneration
     }
 
-    /// Returns whether partitions are first sorted by the number of partitions that their owners have.
+    /// Returns whether the sticky assignor first sorts partitions by the number of partitions that their owners have.
     pub fn sorts_by_load(self) -> bool {
         self <= StickyAssignor::UnassignedFirst
     }
 
-    /// Returns whether unassigned partitions move first, unless a member had to revoke a partition.
+    /// Returns whether the sticky assignor moves unassigned partitions first, unless a member had to revoke a
+    /// partition.
     pub fn moves_unassigned_first(self) -> bool {
         self >= StickyAssignor::UnassignedFirst
     }
 
-    /// Returns whether a separate algorithm is used when all members have the same subscription.
+    /// Returns whether the sticky assignor uses a separate algorithm when all members have the same subscription.
     pub fn treats_equals_apart(self) -> bool {
         self >= StickyAssignor::EqualApart
     }
 
-    /// Returns whether the assignor loses the claims of the members that precede the first member with a different
-    /// subscription. Their user data buffers are already consumed, and are not rewound (until KAFKA-12675).
+    /// Returns whether the sticky assignor loses the owned partitions of the members that precede the first member with
+    /// a different subscription. Their user data buffers are already consumed, and are not rewound (until KAFKA-12675).
     pub fn reads_claims_once(self) -> bool {
         matches!(self, StickyAssignor::EqualApart | StickyAssignor::DoubleVoid)
     }
 
-    /// Returns whether two claims to a partition from one generation are both discarded, if all subscriptions are
-    /// equal.
+    /// Returns whether the sticky assignor discards both claims when two members of one generation claim to own the
+    /// same partition, if all subscriptions are equal.
     pub fn voids_double_claims(self) -> bool {
         self >= StickyAssignor::DoubleVoid
     }
 
-    /// Returns whether members with equal subscriptions are assigned partitions by quota, not by capacity.
+    /// Returns whether the sticky assignor gives members with equal subscriptions an exact number of partitions (a
+    /// quota), instead of using its capacity-based algorithm.
     pub fn deals_by_quota(self) -> bool {
         self >= StickyAssignor::Quotas
     }
 
-    /// Whether the newest generation seen is remembered from one assignment to the next.
+    /// Returns whether the sticky assignor remembers the newest generation that it has seen from one assignment to the
+    /// next.
     pub fn remembers_generation(self) -> bool {
         self >= StickyAssignor::Quotas
     }
@@ -93,13 +97,14 @@ impl StickyAssignor {
         self <= StickyAssignor::DoubleVoid
     }
 
-    /// Returns whether a claim from an older generation is accepted if no newer claim conflicts with it.
+    /// Returns whether the sticky assignor accepts a member's ownership claim from an older generation if no newer
+    /// claim conflicts with it.
     pub fn honours_older_claims(self) -> bool {
         self >= StickyAssignor::OlderClaims
     }
 
-    /// Returns whether a losing older claim overwrites the recorded owner, so that the next claim is not compared with
-    /// the newer one.
+    /// Returns whether a rejected ownership claim from an older generation still overwrites the partition's recorded
+    /// owner, so that the next claim is not compared with the newer one.
     pub fn forgets_the_newer_owner(self) -> bool {
         matches!(self, StickyAssignor::OlderClaims | StickyAssignor::Racks)
     }
@@ -114,7 +119,8 @@ impl StickyAssignor {
         if self >= StickyAssignor::OneMore { 2 } else { 1 }
     }
 
-    /// Returns whether members keep partitions by partition number, and rack-aware assignment respects the quotas.
+    /// Returns whether the sticky assignor chooses the partitions that a member keeps by partition number, and respects
+    /// each member's quota in rack-aware assignment.
     pub fn counts_by_rack(self) -> bool {
         self >= StickyAssignor::ByNumber
     }
@@ -130,7 +136,8 @@ mod tests {
 
     #[test]
     fn situations() {
-        // Lists the features that each value adds (`+`) and removes (`-`), compared with the previous value.
+        // Lists the features that each version of the sticky assignors adds (`+`) and removes (`-`), compared with the
+        // previous version.
         let features: [Feature; 13] = [
             ("all-topics", StickyAssignor::needs_all_topics),
             ("a-partition", StickyAssignor::needs_a_partition),

@@ -13,7 +13,7 @@ rule! {
 }
 
 impl UnwantedAssignment {
-    /// Whether `poll` throws.
+    /// Returns whether `poll` throws an exception if the assignment does not match the subscription.
     pub fn throws(self) -> bool {
         self == UnwantedAssignment::Throws
     }

@@ -11,10 +11,10 @@ use crate::era::Release;
 rule! {
     /// When a leader checks a DeleteRecords request against the topic's `cleanup.policy`.
     DeletionPolicy("deletion-policy", Answering) {
-        /// The leader checks the policy after it has deleted the records. The operator gets an error, but the records
-        /// are gone.
+        /// The leader checks `cleanup.policy` after DeleteRecords has deleted the records. The operator gets an error,
+        /// but the records are gone.
         Afterwards("afterwards", "before KAFKA-5163", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The leader checks the policy before it deletes any records.
+        /// The leader checks `cleanup.policy` before DeleteRecords deletes any records.
         First("first", "KAFKA-5163", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }

@@ -6,10 +6,10 @@ use crate::era::Release;
 rule! {
     /// How a leader treats a transaction marker for a transaction that has no records in the partition.
     EmptyTransaction("empty-transaction", Producing) {
-        /// The marker counts as a transaction: it blocks `read_committed` consumers until it is replicated, and an
-        /// abort is added to the transaction index.
+        /// A marker without records counts as a transaction: it blocks `read_committed` consumers until it is
+        /// replicated, and an abort is added to the transaction index.
         Counts("counts", "KIP-98", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// The marker does not count as a transaction, so `read_committed` consumers do not wait for it.
+        /// A marker without records does not count as a transaction, so `read_committed` consumers do not wait for it.
         Ignored("ignored", "KAFKA-10702", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }

@@ -7,7 +7,8 @@ use crate::ids::Offset;
 rule! {
     /// How a new leader responds to a client's ListOffsets request for the latest offset.
     EndOffset("end-offset", Answering) {
-        /// The leader returns its high watermark, which may be lower than the previous leader's.
+        /// A new leader returns its high watermark as the latest offset, although it may be lower than the previous
+        /// leader's.
         HighWatermark("high-watermark", "before KIP-207", [(Release::FIRST, Release::new(2, 2, 0))]),
         /// The leader returns OFFSET_NOT_AVAILABLE until its high watermark has reached the start of its epoch.
         WaitsForEpochStart("waits-for-epoch-start", "KIP-207", [(Release::new(2, 2, 0), Release::NEXT)]),

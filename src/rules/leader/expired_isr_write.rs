@@ -5,11 +5,11 @@ use crate::era::Release;
 rule! {
     /// What a leader does when its ZooKeeper session expires while it writes an ISR change.
     ExpiredIsrWrite("expired-isr-write", Committing) {
-        /// The leader retries the write in the next session, and holds the partition's lock until then (I0Itec's
-        /// `retryUntilConnected`).
+        /// The leader retries the ISR write in its next ZooKeeper session, and holds the partition's lock until then
+        /// (I0Itec's `retryUntilConnected`).
         TriesAgain("tries-again", "before KAFKA-6074", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The leader abandons the change. `KafkaZkClient` retries a write only after a lost connection, and throws an
-        /// exception on session expiry.
+        /// The leader abandons the ISR change. `KafkaZkClient` retries a write only after a lost connection, and throws
+        /// an exception on session expiry.
         GivesUp("gives-up", "KAFKA-6074", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }

@@ -6,12 +6,12 @@ use crate::ids::Offset;
 rule! {
     /// When a leader adds a follower to the ISR.
     IsrAdmission("isr-admission", Committing) {
-        /// The follower must have reached the leader's high watermark.
+        /// To join the ISR, a follower must have reached the leader's high watermark.
         AtHighWatermark("at-high-watermark", "before KAFKA-7128", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// The follower must have reached the high watermark and the start of the leader's epoch.
+        /// To join the ISR, a follower must have reached the high watermark and the start of the leader's epoch.
         AtEpochStart("at-epoch-start", "KAFKA-7128", [(Release::new(2, 0, 1), Release::new(3, 3, 0))]),
-        /// The follower must have reached the high watermark and the start of the leader's epoch, and must be in the
-        /// controller's latest list of live brokers.
+        /// To join the ISR, a follower must have reached the high watermark and the start of the leader's epoch, and
+        /// must be in the controller's latest list of live brokers.
         LiveAtEpochStart("live-at-epoch-start", "KAFKA-13916", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }

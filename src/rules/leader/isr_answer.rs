@@ -9,12 +9,12 @@ use crate::era::Release;
 rule! {
     /// Which pending ISR change a leader clears when the controller responds.
     IsrAnswer("isr-answer", Committing) {
-        /// The leader clears whichever change is pending when the response arrives, even a newer one that was never
-        /// sent.
+        /// The leader clears whichever ISR change is pending when the controller's response arrives, even a newer one
+        /// that was never sent.
         ClearsWhateverIsPending("clears-whatever-is-pending", "KIP-497", [
             (Release::new(2, 7, 0), Release::new(3, 0, 0)),
         ]),
-        /// The leader clears only the change that the response belongs to.
+        /// The leader clears only the pending ISR change that the controller's response belongs to.
         ClearsItsOwnRequest("clears-its-own-request", "KAFKA-12686", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(3, 0, 0), Release::NEXT),

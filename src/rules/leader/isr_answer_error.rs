@@ -23,11 +23,11 @@ rule! {
 /// What a leader does with an ISR change that the controller has rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Refused {
-    /// The change stays pending until the controller sends new partition state.
+    /// The ISR change stays pending until the controller sends new partition state.
     Pending,
     /// The leader reverts to the committed ISR.
     Withdrawn,
-    /// The leader resends the change.
+    /// The leader resends the ISR change.
     Again,
 }
 

@@ -25,7 +25,8 @@ pub enum IsrWriteStep {
 }
 
 impl IsrWriter {
-    /// The value that a KRaft broker uses even if the rule is overridden: it has no ZooKeeper to write to.
+    /// How a KRaft broker writes ISR changes, even if a scenario overrides the rule `isr-writer`: it has no ZooKeeper
+    /// to write to.
     pub const WITH_KRAFT: IsrWriter = IsrWriter::AlterPartition;
 
     /// Returns how a leader applies a change to its ISR.

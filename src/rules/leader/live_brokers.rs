@@ -12,9 +12,10 @@ use crate::ids::{BrokerId, NodeId};
 rule! {
     /// Which other brokers a broker considers alive.
     LiveBrokers("live-brokers", Committing) {
-        /// The broker trusts the list in the last UpdateMetadata request that it received.
+        /// The broker trusts the list of live brokers in the last UpdateMetadata request that it received.
         ToldLast("told-last", "before KIP-631", [(Release::FIRST, Release::NEXT)]),
-        /// The broker considers every broker alive that was ever listed. No release does this.
+        /// The broker considers every broker alive that an UpdateMetadata request has ever listed. No release does
+        /// this.
         EverTold("ever-told", "no release", []),
     }
 }

@@ -8,8 +8,8 @@ rule! {
     MarkerMemory("marker-memory", Transactions) {
         /// The broker records the marker's offset and timestamp, as if it were the producer's last batch.
         LikeABatch("like-a-batch", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The broker records neither offset nor timestamp. If it has no batch from the producer, the state expires
-        /// within ten minutes, and the old epoch is unfenced again.
+        /// The broker records neither the offset nor the timestamp of a transaction marker. If it has no batch from the
+        /// producer, the producer's state expires within ten minutes, and the old epoch is unfenced again.
         Nothing("nothing", "KAFKA-5494", [(Release::new(1, 0, 0), Release::new(2, 4, 1))]),
         /// The broker records the marker's timestamp, so the marker delays the expiry of the producer's state.
         Time("time", "KAFKA-9144", [(Release::new(2, 4, 1), Release::NEXT)]),

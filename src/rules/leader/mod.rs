@@ -1,4 +1,4 @@
-//! Rules for a partition leader: the high watermark, the ISR, and responses to requests.
+//! Release-dependent behaviour of a partition leader: the high watermark, the ISR, and responses to requests.
 
 pub mod barred_follower;
 pub mod deletion_policy;

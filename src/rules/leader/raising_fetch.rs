@@ -10,7 +10,7 @@ use crate::era::Release;
 rule! {
     /// Which high watermark a leader returns for a follower's fetch that advances it and completes at once.
     RaisingFetch("raising-fetch", Answering) {
-        /// The leader returns the new high watermark.
+        /// The leader responds to a follower's fetch with the new high watermark that this fetch has produced.
         Raised("raised", "before KAFKA-7104", [
             (Release::new(1, 0, 0), Release::new(1, 0, 2)),
             (Release::new(1, 1, 0), Release::new(1, 1, 1)),

@@ -9,9 +9,9 @@ use crate::era::Release;
 rule! {
     /// Which partitions a leader moves to the end of a fetch session after a response.
     SessionOrder("session-order", Answering) {
-        /// The leader moves every partition that appears in the response.
+        /// The leader moves every partition that appears in the response to the end of the fetch session.
         Told("told", "KIP-227", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// The leader moves only the partitions for which the response has records.
+        /// The leader moves only the partitions for which the response has records to the end of the fetch session.
         Given("given", "KAFKA-12330", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }

@@ -6,7 +6,8 @@ use crate::ids::Offset;
 rule! {
     /// Whether a leader delays a fetch from a follower that does not know the latest high watermark.
     StaleHighWatermark("stale-high-watermark", Answering) {
-        /// The leader delays the fetch like any other, for up to `replica.fetch.wait.max.ms`.
+        /// The leader delays the fetch of a follower with a stale high watermark like any other, for up to
+        /// `replica.fetch.wait.max.ms`.
         Waits("waits", "before KIP-392, and again since KAFKA-9952", [
             (Release::FIRST, Release::new(2, 4, 0)),
             (Release::new(2, 6, 0), Release::NEXT),

@@ -6,10 +6,10 @@ use crate::era::Release;
 rule! {
     /// What a leader's check for lagging followers does with an ISR member that is not an assigned replica.
     UnassignedMember("unassigned-member", Committing) {
-        /// The leader removes the member if its last known position is lagging.
+        /// The leader removes an ISR member that is not an assigned replica if its last known position is lagging.
         LeavesIfLagging("leaves-if-lagging", "before KAFKA-9672", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The check throws an exception. No follower is removed from this ISR, or from the ISR of any partition that
-        /// is checked later.
+        /// The leader's check for lagging followers throws an exception on an unassigned ISR member. No follower is
+        /// removed from this ISR, or from the ISR of any partition that is checked later.
         EndsTheCheck("ends-the-check", "before KAFKA-9672", [(Release::new(2, 4, 0), Release::new(3, 0, 0))]),
         /// The leader removes the unassigned member from the ISR.
         Leaves("leaves", "KAFKA-9672", [(Release::new(3, 0, 0), Release::NEXT)]),

@@ -9,11 +9,12 @@ use crate::error::KafkaError;
 rule! {
     /// How a leader responds to a fetch from a broker that it does not know as a replica of the partition.
     UnassignedReplica("unassigned-replica", Answering) {
-        /// The leader returns an error for every partition in the request.
+        /// If the fetching broker is not a replica of one partition, the leader returns an error for every partition in
+        /// the request.
         RefusesAll("refuses-all", "before KAFKA-5758", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The leader returns no records for that partition.
+        /// The leader returns no records for a partition of which the fetching broker is not a replica.
         SendsNothing("sends-nothing", "KAFKA-5758", [(Release::new(1, 0, 0), Release::new(3, 3, 0))]),
-        /// The leader returns an error for that partition only.
+        /// The leader returns an error only for the partition of which the fetching broker is not a replica.
         Refuses("refuses", "KAFKA-13837", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
@@ -30,7 +31,8 @@ pub enum Stranger {
 }
 
 impl UnassignedReplica {
-    /// Decides how to respond. `names_epoch` is whether the fetch has a leader epoch, which has already been validated.
+    /// Decides how a leader responds to a fetch from a broker that is not an assigned replica. `names_epoch` is whether
+    /// the fetch has a leader epoch, which has already been validated.
     pub fn decide(self, names_epoch: bool) -> Stranger {
         match self {
             UnassignedReplica::RefusesAll => Stranger::RefuseAll(KafkaError::UnknownServerError),

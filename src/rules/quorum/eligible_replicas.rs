@@ -15,7 +15,7 @@ rule! {
 }
 
 impl EligibleReplicas {
-    /// Whether a replica that has left the ISR stays eligible.
+    /// Returns whether a replica that has left the ISR stays in the eligible leader replicas (ELR).
     pub fn keeps(self, is_assigned: bool) -> bool {
         is_assigned || self == EligibleReplicas::Whoever
     }

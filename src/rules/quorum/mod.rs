@@ -1,4 +1,5 @@
-//! Rules for KRaft clusters: the elections of the metadata quorum, and the decisions of its controller.
+//! Release-dependent behaviour of KRaft clusters: the elections of the metadata quorum, and the decisions of its
+//! controller.
 
 pub mod begin_quorum_epoch;
 pub mod check_quorum;
@@ -37,7 +38,7 @@ pub mod valid_session;
 
 use super::Rule;
 
-/// Returns the names of the rules that apply only to KRaft clusters.
+/// Returns the names of the release-dependent rules that apply only to KRaft clusters.
 pub fn names() -> Vec<&'static str> {
     vec![
         pre_vote::PreVote::NAME,

@@ -1,4 +1,4 @@
-//! The timer decides how long a partition waits for a periodic election.
+//! When the KRaft controller starts its timer decides how long a partition waits for a periodic leader election.
 //!
 //! There are two such elections: of the preferred replica (`leader.imbalance.check.interval.seconds`), and of any live
 //! replica for a partition without a leader, where unclean election is enabled (`unclean.leader.election.interval.ms`).
@@ -18,7 +18,8 @@ rule! {
 }
 
 impl PeriodicElections {
-    /// Returns whether the timer runs. `something`: a partition needs an election.
+    /// Returns whether the timer for the next periodic leader election runs. `something`: a partition needs an
+    /// election.
     pub fn counts(self, something: bool) -> bool {
         something || self == PeriodicElections::FromTheLastLook
     }

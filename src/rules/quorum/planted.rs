@@ -1,11 +1,11 @@
-//! Planted bugs in the KRaft quorum and its controller. Each removes one check of the newest release, to test that a
-//! property detects it. [`crate::rules::planted`] has the bugs of brokers and clients.
+//! Bugs that can be planted deliberately in the KRaft quorum and its controller. Each removes one check of the newest
+//! release, to test that a checker detects it. [`crate::rules::planted`] has the bugs of brokers and clients.
 
 rule! {
-    /// Which bug is planted in the KRaft quorum or its controller, to test that a property detects it. No release has
-    /// one.
+    /// Which bug is deliberately planted in the KRaft quorum or its controller, to test that a checker detects it. No
+    /// release has one.
     PlantedInQuorum("planted-in-quorum", Planted) {
-        /// No bug is planted in the quorum.
+        /// No bug is deliberately planted in the KRaft quorum.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
         /// A voter grants its vote to every candidate, even if it has already voted in this epoch.
         VotesTwice("votes-twice", "no release", []),

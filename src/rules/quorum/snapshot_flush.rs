@@ -14,7 +14,7 @@ rule! {
 }
 
 impl SnapshotFlush {
-    /// Whether the file is flushed before it is renamed.
+    /// Returns whether a metadata snapshot file is flushed before it is renamed to its final name.
     pub fn flushes_first(self) -> bool {
         self == SnapshotFlush::BeforeTheName
     }

@@ -1,6 +1,6 @@
 //! A restarted broker cannot register while the session of its previous incarnation is valid, which delays the restart.
 //!
-//! KAFKA-19047 (a broker that restarts during its controlled shutdown need not wait) has no value here. It is listed
+//! KAFKA-19047 (a broker that restarts during its controlled shutdown need not wait) is not modelled here. It is listed
 //! for 4.1.0, but `registerBroker` of 4.1.0 rejects the registration just as that of 4.0.0 does.
 
 use crate::era::Release;

@@ -60,7 +60,8 @@ mod tests {
     #[test]
     fn situations() {
         let cache: Vec<EpochEntry> = [(1, 0), (2, 4), (4, 9)].into_iter().map(entry).collect();
-        // Columns: the new entry, and how many entries each value keeps before it. `None`: the new entry is ignored.
+        // Columns: the new leader epoch entry, and how many entries `keeps-first` and `replaces-conflicting` keep
+        // before it. `None`: the new entry is ignored.
         for (new, keeps_first, replaces) in [
             ((5, 12), Some(3), Some(3)), // the normal case
             ((4, 12), None, None),       // more records of the newest epoch

@@ -1,4 +1,5 @@
-//! Rules for followers: where they truncate their logs, and how they handle the leader's responses.
+//! Release-dependent behaviour of followers: where they truncate their logs, and how they handle the leader's
+//! responses.
 
 pub mod batch_below_start;
 pub mod diverging_fetch;

@@ -9,8 +9,8 @@
 //! records that the new leader has overwritten (KIP-101). `to-epoch-end` trusts the end offset of an epoch that the
 //! leader never had (KIP-279).
 //!
-//! A scenario can override this rule in a release whose protocol does not support the new value. The version functions
-//! at the end of this file then raise the request versions of both brokers as far as the value needs.
+//! A scenario can select a way of truncating that the protocol of its release does not support. The version functions
+//! at the end of this file then raise the request versions of both brokers as far as that needs.
 
 use crate::era::{Era, Release};
 use crate::ids::{LeaderEpoch, Offset};
@@ -142,8 +142,8 @@ pub fn cuts_on_fetch(rule: Truncation) -> bool {
     }
 }
 
-/// Returns whether leaders of this era write their epoch into batches: always from 0.11 on, and earlier only if the
-/// rule is overridden with a value that needs epochs.
+/// Returns whether leaders of this release write their epoch into batches: always from 0.11 on, and earlier only if a
+/// scenario overrides the rule `truncation` with a value that needs epochs.
 #[inline]
 pub fn batches_carry_epochs(era: &Era) -> bool {
     epoch_api(era).is_some()
@@ -154,7 +154,7 @@ pub fn questions_version(own: &Era, peer: &Era) -> Option<i16> {
     Some(epoch_api(own)?.min(epoch_api(peer)?))
 }
 
-/// The version of Fetch between two brokers.
+/// Returns the version of Fetch that two brokers use with each other.
 pub fn fetch_version(own: &Era, peer: &Era) -> i16 {
     fetch_api(own).min(fetch_api(peer))
 }

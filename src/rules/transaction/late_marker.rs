@@ -19,7 +19,7 @@ rule! {
 }
 
 impl LateMarker {
-    /// Returns the lowest version of WriteTxnMarkers that has the fields that this value needs.
+    /// Returns the lowest version of WriteTxnMarkers that has the fields needed for this handling of late markers.
     pub fn needs_version(self) -> i16 {
         if self == LateMarker::Refused { 2 } else { 0 }
     }

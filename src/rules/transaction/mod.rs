@@ -1,4 +1,5 @@
-//! Rules for transactions: the decisions of the transaction coordinator, and of the brokers and producers that use it.
+//! Release-dependent behaviour of transactions: the decisions of the transaction coordinator, and of the brokers and
+//! producers that use it.
 
 pub mod coordinator_reload;
 pub mod coordinators_abort;
