@@ -20,12 +20,12 @@ pub(crate) enum Chore {
 }
 
 const CHORES: [&str; 6] = [
-    "creating and dropping the simulated cluster",
-    "event queue, network and run hash",
+    "making and dropping the world",
+    "queue, network and hash",
     "checks",
-    "recording events for the story",
-    "scenario steps, workloads and conditions",
-    "checks at the end of the run",
+    "recording the story",
+    "steps, workloads and conditions",
+    "the audit at the end",
 ];
 const NODES: [&str; 7] =
     ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
