@@ -41,7 +41,8 @@ mod tests {
 
     #[test]
     fn the_directory_is_flushed_only_with_a_new_segment() {
-        // Columns: newest flushed segment, recovery point, result for `never`, result for `with-files`.
+        // Test table columns: newest flushed segment, recovery point, and whether the directory is flushed under
+        // `DirectoryFlush::Never` and under `DirectoryFlush::WithFiles`.
         for (newest, point, never, with_files) in [
             (None, 0, false, false),
             (Some(0), 0, false, true),   // the first flush of a new log

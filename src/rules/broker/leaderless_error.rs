@@ -24,8 +24,8 @@ rule! {
 const KNOWS_LISTENERS: i16 = 6;
 
 impl LeaderlessError {
-    /// Returns the error for a Metadata request of this version. `knows_itself` is whether the broker's metadata cache
-    /// lists the broker itself as alive.
+    /// Returns the error for a partition without a live leader, in response to a Metadata request of this version.
+    /// `knows_itself` is whether the broker's metadata cache lists the broker itself as alive.
     pub fn error(self, version: i16, knows_itself: bool) -> KafkaError {
         match self {
             LeaderlessError::ListenerNotFound if knows_itself && version >= KNOWS_LISTENERS => {

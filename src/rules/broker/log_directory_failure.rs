@@ -15,7 +15,8 @@ rule! {
 }
 
 impl LogDirectoryFailure {
-    /// Returns the error for a request that hit the disk failure, or `None` if the broker does not respond.
+    /// Returns the error for a request that hit a log directory failure, or `None` if the broker halts without
+    /// responding.
     pub fn answer(self) -> Option<KafkaError> {
         match self {
             LogDirectoryFailure::HaltsAtOnce => None,

@@ -1,5 +1,5 @@
-//! The log start offset is stored in a checkpoint, so it survives the loss of a log's segments. It is above 0 if
-//! records were deleted earlier.
+//! The log start offset is stored in a checkpoint, so it survives the loss of a log's segments. The log start offset is
+//! above 0 if records were deleted earlier.
 
 use crate::era::Release;
 

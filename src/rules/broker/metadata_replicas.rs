@@ -1,4 +1,4 @@
-//! A client that takes the first replica in a Metadata response for the preferred leader can be wrong in 0.10.2.
+//! A client that assumes that the first replica in a Metadata response is the preferred leader can be wrong in 0.10.2.
 //!
 //! That release keeps the replicas in a set, which orders small broker ids by number.
 

@@ -1,5 +1,5 @@
-//! A broker may wait `request.timeout.ms` for a block of producer ids from the controller and get none. The error that
-//! it returns then decides whether an idempotent producer retries.
+//! A broker may wait `request.timeout.ms` for a block of producer ids from the controller and get none. The error in
+//! its InitProducerId response then decides whether an idempotent producer retries.
 
 use crate::era::Release;
 use crate::error::KafkaError;

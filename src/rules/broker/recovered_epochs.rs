@@ -20,7 +20,7 @@ rule! {
 }
 
 impl RecoveredEpochs {
-    /// Returns whether recovery adds a batch's `epoch` to a cache whose latest epoch is `newest`.
+    /// Returns whether log recovery adds a batch's `epoch` to the leader epoch cache, whose latest epoch is `newest`.
     pub fn enters(self, epoch: LeaderEpoch, newest: Option<LeaderEpoch>) -> bool {
         let newer = epoch > newest.unwrap_or(LeaderEpoch::NONE);
         match self {

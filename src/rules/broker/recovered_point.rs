@@ -34,7 +34,8 @@ mod tests {
 
     #[test]
     fn an_unclean_start_keeps_the_checkpointed_recovery_point() {
-        // Columns: clean, checkpointed offset, log end offset, result for `log-end`, result for `checkpointed`.
+        // Test table columns: clean shutdown, checkpointed recovery point, log end offset, and the expected recovery
+        // point under `RecoveredPoint::LogEnd` and under `RecoveredPoint::Checkpointed`.
         for (clean, before, end, log_end, checkpointed) in [
             (true, 5, 9, 9, 9),
             (false, 5, 9, 9, 5),

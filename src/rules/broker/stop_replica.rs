@@ -1,4 +1,4 @@
-//! A delayed StopReplica request must not stop a replica that has since received newer state.
+//! A delayed StopReplica request must not stop a replica that has received newer state after the request was sent.
 //!
 //! Up to 2.5 the broker checks only the controller epoch. From 2.6 (KIP-570) the request carries the leader epoch at
 //! the time of the decision, and a replica with a newer epoch rejects it. Up to 3.4.0 the replica also rejects its

@@ -22,7 +22,8 @@ rule! {
 }
 
 impl UnreadSettings {
-    /// Returns whether the LeaderAndIsr request waits for a new ZooKeeper session.
+    /// Returns whether a broker that cannot read a topic's config waits for a new ZooKeeper session, and then continues
+    /// with the LeaderAndIsr request.
     pub fn waits(self) -> bool {
         self == UnreadSettings::Waits
     }

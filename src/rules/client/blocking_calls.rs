@@ -19,7 +19,8 @@ rule! {
 }
 
 impl BlockingCalls {
-    /// Returns whether `call` eventually throws a TimeoutException.
+    /// Returns whether the transactional producer's `call` throws a TimeoutException after `max.block.ms`, instead of
+    /// blocking forever.
     pub fn gives_up(self, call: TransactionCall) -> bool {
         match self {
             BlockingCalls::None => false,

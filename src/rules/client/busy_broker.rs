@@ -13,7 +13,7 @@ rule! {
 }
 
 impl BusyBroker {
-    /// Returns whether a fetch waits for in-flight requests of other types.
+    /// Returns whether the consumer delays a fetch while requests of other types are in flight to the same broker.
     pub fn waits_for_others(self) -> bool {
         self == BusyBroker::AnyRequest
     }

@@ -34,9 +34,9 @@ rule! {
 /// Whether a producer's settings result in idempotence.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Idempotence {
-    /// The producer sends no sequence numbers.
+    /// The producer is not idempotent: it sends no sequence numbers.
     Off,
-    /// The producer sends sequence numbers.
+    /// The producer is idempotent: it sends sequence numbers.
     On,
     /// The producer does not start, because its settings conflict.
     Refused,

@@ -29,7 +29,8 @@ rule! {
 }
 
 impl EarlierError {
-    /// Returns the exception that `send()` (if `by_send`) or another call throws after the earlier error `before`.
+    /// Returns the exception that a transactional producer throws after an earlier operation has failed with `before`.
+    /// `by_send` is whether the current call is `send()`.
     pub fn thrown(self, before: ClientError, by_send: bool) -> ClientError {
         let itself = match before {
             ClientError::Kafka(KafkaError::ProducerFenced) => self != EarlierError::Wrapped,

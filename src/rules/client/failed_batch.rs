@@ -20,7 +20,8 @@ rule! {
 }
 
 impl FailedBatch {
-    /// Returns the error that the producer stores when a batch fails with `error`.
+    /// Returns the error that a transactional producer stores, and reports in later calls, when a batch fails with
+    /// `error`.
     pub fn remembered(self, error: ClientError) -> ClientError {
         let is_retriable = match error {
             ClientError::Kafka(error) => error.is_retriable() || error == KafkaError::InvalidTxnState,

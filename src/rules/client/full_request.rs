@@ -25,7 +25,8 @@ impl FullRequest {
         }
     }
 
-    /// Returns whether the producer keeps a separate drain index for each broker.
+    /// Returns whether the producer remembers separately for each broker with which partition its next Produce request
+    /// starts (the drain index).
     pub fn is_per_broker(self) -> bool {
         self == FullRequest::TurnPerBroker
     }

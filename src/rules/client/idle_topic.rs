@@ -24,7 +24,7 @@ impl IdleTopic {
         self == IdleTopic::AfterMaxIdle
     }
 
-    /// Returns whether the producer still caches a topic's metadata from the response that expires the topic.
+    /// Returns whether the producer keeps an idle topic's metadata for one more refresh after the topic has expired.
     pub fn keeps_last_response(self) -> bool {
         self == IdleTopic::RefreshAfterExpiry
     }

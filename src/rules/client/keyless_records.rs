@@ -25,7 +25,7 @@ rule! {
     }
 }
 
-/// The state of the partition that currently receives the records without a key.
+/// A producer's state for the sticky partition, to which it currently sends the records without a key.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SoFar {
     /// The bytes appended to the partition since the producer switched to it.
@@ -48,7 +48,7 @@ impl KeylessRecords {
         }
     }
 
-    /// Returns whether the producer picks partitions in order, rather than at random.
+    /// Returns whether the producer distributes records without a key round robin, rather than to random partitions.
     pub fn takes_turns(self) -> bool {
         self == KeylessRecords::RoundRobin
     }

@@ -13,7 +13,8 @@ rule! {
 }
 
 impl LeastLoaded {
-    /// Returns whether the client prefers a new connection to an existing one with `in_flight` requests.
+    /// Returns whether a client that picks the least loaded broker prefers an unconnected broker to a connected one
+    /// with `in_flight` requests.
     pub fn prefers_new(self, in_flight: u64) -> bool {
         self == LeastLoaded::FewestRequests && in_flight > 0
     }

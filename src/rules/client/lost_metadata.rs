@@ -13,7 +13,8 @@ rule! {
 }
 
 impl LostMetadata {
-    /// Returns whether the lost connection counts as a failed metadata update, which starts the backoff.
+    /// Returns whether a client that loses the connection for a Metadata request waits for the retry backoff before it
+    /// tries again.
     pub fn backs_off(self) -> bool {
         self == LostMetadata::AfterBackOff
     }

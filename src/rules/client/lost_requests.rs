@@ -14,7 +14,7 @@ rule! {
 }
 
 impl LostRequests {
-    /// Returns whether in-flight requests fail in the reverse of the order in which they were sent.
+    /// Returns whether a client fails the in-flight requests of a broken connection newest first.
     pub fn are_reversed(self) -> bool {
         self == LostRequests::NewestFirst
     }

@@ -35,9 +35,9 @@ pub struct Refused {
     pub is_renumbered: bool,
     /// Whether the batch's sequence number directly follows the last acknowledged one.
     pub is_due: bool,
-    /// Whether an earlier batch of the partition has expired with an unknown outcome.
+    /// Whether an earlier batch of the partition has expired, and the producer does not know whether it was written.
     pub is_unresolved: bool,
-    /// Whether this batch directly follows a batch that expired with an unknown outcome.
+    /// Whether this batch directly follows an expired batch that may or may not have been written.
     pub follows_the_unresolved: bool,
     /// Whether every acknowledged record is below the leader's log start offset, or `None` if the response has no log
     /// start offset.
@@ -69,7 +69,8 @@ pub enum GivenUp {
 }
 
 impl LostSequence {
-    /// Returns what to do with a rejected batch, or `None` if `error` is not a sequence error.
+    /// Returns how an idempotent producer handles a batch that was rejected with `error`, or `None` if `error` is not a
+    /// sequence error.
     pub fn decide(self, error: KafkaError, refused: Refused) -> Option<Then> {
         let waits = !refused.is_unresolved && (refused.is_renumbered || !refused.is_due);
         let is_unknown = match error {

@@ -31,9 +31,9 @@ rule! {
 /// What a client does with the metadata that it received for one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// Accept the metadata, with this leader epoch.
+    /// The client accepts the partition's metadata, with this leader epoch.
     Believe(Option<LeaderEpoch>),
-    /// Keep the cached metadata.
+    /// The client ignores the received metadata of the partition, and keeps its cached metadata.
     Ignore,
 }
 

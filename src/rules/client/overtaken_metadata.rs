@@ -14,7 +14,8 @@ rule! {
 }
 
 impl OvertakenMetadata {
-    /// Returns whether the client requests metadata again after a response.
+    /// Returns whether the client sends another Metadata request as soon as a response arrives. `has_new_topics` is
+    /// whether the client added topics while the request was in flight.
     pub fn asks_again(self, has_new_topics: bool) -> bool {
         self == OvertakenMetadata::AsksAgain && has_new_topics
     }

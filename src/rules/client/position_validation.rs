@@ -40,13 +40,14 @@ impl PositionValidation {
         self != PositionValidation::None
     }
 
-    /// Returns whether the loss of a leader counts as a leader change, so that the consumer stops fetching until it can
-    /// validate its position. Later releases keep fetching from the former leader.
+    /// Returns whether a consumer stops fetching from a partition that has lost its leader, until it can validate its
+    /// position with a new leader. Later releases keep fetching from the former leader.
     pub fn stops_without_leader(self) -> bool {
         self == PositionValidation::EndOffset
     }
 
-    /// Validates `position` against the new leader's response to a request for the end of epoch `asked`.
+    /// Validates a consumer's `position` against the new leader's OffsetsForLeaderEpoch response for leader epoch
+    /// `asked`.
     pub fn decide(
         self,
         position: Offset,
@@ -97,7 +98,8 @@ mod tests {
             assert_eq!(decided(PositionValidation::LeaderEpoch), leader_epoch_rule, "{position} {answer:?}");
             assert_eq!(decided(PositionValidation::SameEpoch), leader_epoch_rule, "{position} {answer:?}");
         }
-        // The request is for epoch 1. The leader has epoch 0 up to offset 9, and no records of epoch 1.
+        // The OffsetsForLeaderEpoch request is for leader epoch 1. The leader has epoch 0 up to offset 9, and no
+        // records of epoch 1.
         let answer = EpochEndOffset { leader_epoch: Some(LeaderEpoch(0)), end_offset: Offset(9) };
         let decided = |rule: PositionValidation| rule.decide(Offset(5), Some(LeaderEpoch(1)), answer);
         assert_eq!(decided(PositionValidation::LeaderEpoch), Valid);

@@ -14,7 +14,8 @@ rule! {
 }
 
 impl ReconnectWait {
-    /// Returns whether each connection attempt resets the failure count.
+    /// Returns whether each connection attempt resets the client's count of failed attempts, so that the reconnect
+    /// backoff never grows.
     pub fn forgets(self) -> bool {
         self == ReconnectWait::Same
     }

@@ -17,8 +17,8 @@ rule! {
 impl RefusedSend {
     /// Returns whether the transaction must be aborted after `send()` has rejected a record with `error`.
     pub fn costs_transaction(self, error: ClientError) -> bool {
-        // `send()` throws other exceptions rather than passing them to the callback, so the application cannot miss
-        // them.
+        // Only errors that go to the send callback force an abort. `send()` throws the other exceptions directly, so
+        // the application cannot miss them.
         self == RefusedSend::CostsTransaction
             && matches!(error, ClientError::Kafka(_) | ClientError::TimedOut)
     }

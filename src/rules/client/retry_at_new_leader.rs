@@ -13,7 +13,8 @@ rule! {
 }
 
 impl RetryAtNewLeader {
-    /// Returns whether a new leader ends the retry backoff.
+    /// Returns whether a producer retries a failed batch without waiting for the retry backoff if the partition has a
+    /// new leader.
     pub fn ends_back_off(self) -> bool {
         self == RetryAtNewLeader::AtOnce
     }

@@ -23,8 +23,8 @@ rule! {
 }
 
 impl SameSequence {
-    /// Returns whether the producer stops tracking the batch with sequence `other` when the batch with sequence
-    /// `expired` completes.
+    /// Returns whether the producer stops tracking an in-flight batch with sequence number `other` when the request of
+    /// an expired batch with sequence number `expired` completes.
     pub fn forgets(self, expired: i32, other: i32) -> bool {
         self == SameSequence::MixedUp && expired == other
     }

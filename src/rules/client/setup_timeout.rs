@@ -17,13 +17,14 @@ rule! {
 }
 
 impl SetupTimeout {
-    /// Returns whether the setup timeout wakes the producer's sender. A sender that needs metadata wakes up often
-    /// anyway.
+    /// Returns whether the producer's sender thread wakes up when `socket.connection.setup.timeout.ms` expires. A
+    /// sender that needs metadata wakes up often anyway.
     pub fn wakes(self, needs_metadata: bool) -> bool {
         self != SetupTimeout::Overslept || needs_metadata
     }
 
-    /// Returns whether the client has its own connection setup timeout.
+    /// Returns whether the client applies `socket.connection.setup.timeout.ms`, rather than the operating system's
+    /// connect timeout.
     pub fn is_own(self) -> bool {
         self != SetupTimeout::OfSystem
     }

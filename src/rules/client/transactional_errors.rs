@@ -48,7 +48,8 @@ pub enum Verdict {
 }
 
 impl TransactionalErrors {
-    /// Classifies an error from a coordinator. `raises` is whether the coordinator supports epoch bumps.
+    /// Classifies a coordinator's error as retriable, abortable or fatal for a transactional producer. `raises` is
+    /// whether the coordinator supports producer epoch bumps.
     pub fn of_coordinator(self, error: KafkaError, raises: bool) -> Verdict {
         match error {
             _ if error.is_retriable() => Verdict::Again,
@@ -70,7 +71,8 @@ impl TransactionalErrors {
         }
     }
 
-    /// Classifies the error with which a batch has failed permanently.
+    /// Returns whether a transactional producer can abort or must stop after a batch has failed permanently with
+    /// `error`.
     pub fn of_batch(self, error: KafkaError) -> Verdict {
         use TransactionalErrors::{Ends, EndsIfForgotten, Recovers};
         let ends = match error {

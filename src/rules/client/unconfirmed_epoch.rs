@@ -18,7 +18,8 @@ rule! {
 }
 
 impl UnconfirmedEpoch {
-    /// Returns whether the consumer treats its cached leader as stale.
+    /// Returns whether a consumer that sees the leader epoch of an offset treats the partition leader in its metadata
+    /// as stale.
     pub fn doubts(self, metadata_has_epoch: bool) -> bool {
         self == UnconfirmedEpoch::DoubtsLeader && !metadata_has_epoch
     }

@@ -22,15 +22,15 @@ rule! {
 pub enum Verdict {
     /// Reject the ISR change with this error.
     Refuse(KafkaError),
-    /// The partition already has the proposed state: respond with that state.
+    /// The partition already has the proposed ISR, so the controller responds with the current state.
     AlreadySo,
-    /// Try to write the new state to ZooKeeper.
+    /// The controller accepts the ISR change, and tries to write the new partition state to ZooKeeper.
     Write,
 }
 
 impl AlterPartitionChecks {
-    /// Validates the change that `leader` proposes against the state and version that the controller holds. `live`
-    /// lists the brokers that are alive and not shutting down.
+    /// Validates the ISR change that `leader` proposes against the partition state and version that the controller
+    /// holds. `live` lists the brokers that are alive and not shutting down.
     pub fn judge(
         self,
         leader: BrokerId,

@@ -17,7 +17,7 @@ rule! {
 /// The changes that the controller finds when it reads `/brokers/ids`. All lists are in ascending order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BrokerChanges {
-    /// Brokers that are newly registered.
+    /// The brokers that have registered since the controller last read `/brokers/ids`.
     pub started: Vec<BrokerId>,
     /// Known brokers that have registered again with a newer broker epoch.
     pub bounced: Vec<BrokerId>,
@@ -29,7 +29,8 @@ pub struct BrokerChanges {
 }
 
 impl BrokerBounce {
-    /// Returns the differences between the `known` brokers and the `registered` ones.
+    /// Returns the brokers that have started, restarted or failed, by comparing the brokers `known` to the controller
+    /// with those `registered` in ZooKeeper.
     pub fn compare(
         self,
         known: &BTreeMap<BrokerId, BrokerEpoch>,

@@ -16,9 +16,9 @@ rule! {
 /// The first ZooKeeper request of a broker that tries to become the controller.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FirstMove {
-    /// Creates `/controller`.
+    /// The broker starts the controller election by creating the znode `/controller`.
     Register,
-    /// Reads `/controller_epoch`.
+    /// The broker starts the controller election by reading the znode `/controller_epoch`.
     ReadEpoch,
 }
 

@@ -13,7 +13,7 @@ rule! {
 }
 
 impl ControllerRoundTrips {
-    /// Splits `items` into the groups that share a round trip, keeping their order.
+    /// Splits `items` into groups that the controller handles in one round trip to ZooKeeper each, keeping their order.
     pub fn groups<T>(self, items: Vec<T>) -> Vec<Vec<T>> {
         match self {
             ControllerRoundTrips::OneByOne => items.into_iter().map(|item| vec![item]).collect(),

@@ -27,7 +27,7 @@ impl ControllerSession {
         }
     }
 
-    /// Returns whether the controller responds to a request whose event it drops.
+    /// Returns whether the controller responds to a queued request that it drops when its ZooKeeper session expires.
     pub fn answers_dropped(self) -> bool {
         match self {
             ControllerSession::DrainsEvents | ControllerSession::DropsEvents => false,

@@ -1,5 +1,5 @@
-//! A broker that dies while there is no controller is still in its ISRs when the next controller starts
-//! (`ReplicaStateMachine.startup`).
+//! A broker that dies while there is no controller is still in the ISRs of its partitions when the next controller
+//! starts (`ReplicaStateMachine.startup`).
 
 use crate::era::Release;
 

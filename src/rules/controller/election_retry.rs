@@ -17,7 +17,8 @@ rule! {
 }
 
 impl ElectionRetry {
-    /// Returns the partitions to elect again, given `all` partitions of the last attempt and the `refused` ones.
+    /// Returns the partitions whose leader election the controller repeats. `all` are the partitions of the previous
+    /// attempt, and `refused` are those whose ZooKeeper writes were rejected.
     pub fn again<T>(self, all: Vec<T>, refused: Vec<T>) -> Vec<T> {
         match self {
             ElectionRetry::All if !refused.is_empty() => all,

@@ -1,5 +1,5 @@
-//! No release creates partitions for a topic that is being deleted. But the admin tool has written them into the
-//! topic's znode, where the next controller finds them.
+//! The controller never creates partitions that are added to a topic that is being deleted. But the admin tool has
+//! already written them into the topic's znode, where the next controller finds them.
 
 use crate::era::Release;
 
@@ -15,7 +15,8 @@ rule! {
 }
 
 impl LatePartitions {
-    /// Returns whether the controller rewrites the topic's znode without the added partitions.
+    /// Returns whether the controller removes partitions from a topic's znode that were added while the topic is being
+    /// deleted.
     pub fn are_taken_out(self) -> bool {
         self == LatePartitions::TakenOut
     }

@@ -31,7 +31,8 @@ mod tests {
     fn any_offline_leader_counts_only_after_kip_112() {
         use LeaderlessPartitions::{LeaderNotOnline, LedByTheFailed};
         let failed = [BrokerId(1)];
-        // Columns: leader, leader online, result before KIP-112, result with KIP-112.
+        // Test table columns: the partition's leader, whether it is online, and whether an election is needed before
+        // and with KIP-112.
         for (leader, online, older, newer) in [
             (1, false, true, true),
             (2, true, false, false),

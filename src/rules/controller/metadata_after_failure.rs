@@ -29,7 +29,7 @@ pub struct Damage {
 }
 
 impl MetadataAfterFailure {
-    /// Returns whether the controller sends all brokers a separate UpdateMetadata request.
+    /// Returns whether the controller announces a broker failure to all brokers in a separate UpdateMetadata request.
     pub fn tells(self, damage: Damage) -> bool {
         match self {
             MetadataAfterFailure::IfNoLeaderLost => !damage.leaders_lost,

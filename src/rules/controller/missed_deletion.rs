@@ -21,7 +21,8 @@ rule! {
 }
 
 impl MissedDeletion {
-    /// Returns whether the broker tries to become the controller.
+    /// Returns whether a broker tries to become the controller if it is notified that `/controller` was created, but
+    /// finds it already deleted.
     pub fn runs(self) -> bool {
         match self {
             MissedDeletion::Runs => true,

@@ -16,7 +16,8 @@ rule! {
     }
 }
 
-/// Groups of brokers that get LeaderAndIsr during a reassignment, each with whether the replica is new on them.
+/// The groups of brokers that get LeaderAndIsr during a reassignment. Each group has a flag that says whether the
+/// partition's replica is new on these brokers.
 pub type Told = Vec<(Vec<BrokerId>, bool)>;
 
 fn minus(these: &[BrokerId], those: &[BrokerId]) -> Vec<BrokerId> {
@@ -64,7 +65,8 @@ impl Reassignment {
         }
     }
 
-    /// Returns the replicas to start after the assignment has changed from `before` to `moving`.
+    /// Returns the new replicas that the controller starts when a reassignment changes the partition's assignment from
+    /// `before` to `moving`.
     pub fn to_start(
         self,
         before: &ReplicaAssignment,
@@ -77,8 +79,8 @@ impl Reassignment {
         }
     }
 
-    /// Returns the replicas to move to `OnlineReplica` once the target is in sync, in the groups that are handled
-    /// together.
+    /// Returns the replicas that the controller moves to `OnlineReplica` once all target replicas of a reassignment are
+    /// in sync. Each inner list is handled in one state change.
     pub fn to_bring_online(self, moving: &ReplicaAssignment, target: &[BrokerId]) -> Vec<Vec<BrokerId>> {
         match self {
             Reassignment::InPhases => target.iter().map(|replica| vec![*replica]).collect(),

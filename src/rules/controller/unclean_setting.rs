@@ -15,7 +15,8 @@ rule! {
 }
 
 impl UncleanSetting {
-    /// Returns whether the change triggers a controller event (`TopicUncleanLeaderElectionEnable`).
+    /// Returns whether enabling `unclean.leader.election.enable` triggers a leader election at once (the controller
+    /// event `TopicUncleanLeaderElectionEnable`).
     pub fn elects_at_once(self) -> bool {
         match self {
             UncleanSetting::AtNextElection => false,

@@ -25,25 +25,26 @@ rule! {
 /// What a consumer does while its commit before a rejoin is in flight.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Meanwhile {
-    /// The consumer revokes its partitions and rejoins, regardless of the commit's result. A real consumer does so when
-    /// it next checks the commit.
+    /// Whether the consumer revokes its partitions and rejoins, regardless of the result of its offset commit. Kafka's
+    /// consumer does so when it next checks whether the commit is done.
     pub gives_up: bool,
-    /// The consumer commits again when it next checks the commit, and rejoins only after a commit that completes
-    /// immediately.
+    /// Whether the consumer sends a new offset commit each time it checks whether the commit is done. It then rejoins
+    /// only after a commit that completes immediately.
     pub commits_again: bool,
     /// `poll` returns records while the commit is in flight.
     pub reads: bool,
 }
 
 impl CommitBeforeJoining {
-    /// Whether the commit and its retries are one synchronous call. Then `poll` does not return before the commit ends,
-    /// and does nothing else: it does not wait for metadata, and does not validate positions.
+    /// Returns whether the auto-commit before a rejoin, including its retries, is one synchronous call. If so, `poll`
+    /// does not return before the commit ends, and does nothing else: it does not wait for metadata, and does not
+    /// validate positions.
     pub fn is_synchronous(self) -> bool {
         self == CommitBeforeJoining::Waits
     }
 
-    /// Returns what the consumer does until the commit response arrives. An `eager` consumer revokes all its partitions
-    /// before it rejoins.
+    /// Returns what a consumer does while it waits for the response to its offset commit before a rejoin. An `eager`
+    /// consumer revokes all its partitions before it rejoins.
     pub fn meanwhile(self, eager: bool) -> Meanwhile {
         match self {
             CommitBeforeJoining::Waits => Meanwhile { gives_up: false, commits_again: false, reads: false },

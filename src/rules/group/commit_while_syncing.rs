@@ -15,8 +15,8 @@ rule! {
 }
 
 impl CommitWhileSyncing {
-    /// Returns the error for the commit. `not_a_member` is the error that the commit would get in any other group
-    /// state.
+    /// Returns the error for an offset commit in group state CompletingRebalance. `not_a_member` is the error that the
+    /// commit would get in any other group state.
     pub fn error(self, not_a_member: Option<KafkaError>) -> KafkaError {
         match self {
             CommitWhileSyncing::StateFirst => KafkaError::RebalanceInProgress,

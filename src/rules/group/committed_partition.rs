@@ -15,7 +15,7 @@ rule! {
 }
 
 impl CommittedPartition {
-    /// Returns whether the coordinator treats the partition as existing.
+    /// Returns whether the group coordinator treats the partition of an offset commit as existing.
     pub fn exists(self, knows_topic: bool, knows_partition: bool) -> bool {
         match self {
             CommittedPartition::OfTopic => knows_topic,

@@ -18,8 +18,8 @@ rule! {
 }
 
 impl EmptySince {
-    /// Returns the time at which a group became empty, as a new coordinator loads it, given the time that is `written`
-    /// in the log.
+    /// Returns the time at which a new group coordinator believes that a group became empty. `written` is the time that
+    /// the log records.
     pub fn read<T>(self, written: Option<T>) -> Option<T> {
         written.filter(|_| self == EmptySince::Known)
     }

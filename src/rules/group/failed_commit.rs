@@ -45,7 +45,7 @@ pub enum Refusal {
     Rebalance,
     /// The coordinator returned UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION.
     NotAMember {
-        /// Whether the commit was made in a generation that the member has since left in order to rejoin.
+        /// Whether the commit belongs to an older generation, which the member has left in order to rejoin.
         has_moved_on: bool,
     },
 }
@@ -53,7 +53,7 @@ pub enum Refusal {
 /// How a failed commit affects the consumer's group membership.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Then {
-    /// The membership does not change.
+    /// The failed offset commit does not change the consumer's group membership.
     Nothing,
     /// The consumer rejoins the group.
     Joins,
@@ -63,7 +63,8 @@ pub enum Then {
 }
 
 impl FailedCommit {
-    /// Returns the effect on the consumer's membership, and the error for the application.
+    /// Returns how a failed offset commit affects the consumer's group membership, and which error the application
+    /// gets.
     pub fn decide(self, refusal: Refusal) -> (Then, CommitError) {
         use FailedCommit::{MayMeanRebalance, MeansOut, OfItsGeneration, TellsRebalance};
         let of_rebalance = match self {

@@ -15,7 +15,7 @@ rule! {
 }
 
 impl FailedJoin {
-    /// Returns whether the consumer resets its member id.
+    /// Returns whether the consumer resets its member id when joining its group fails with a retriable error.
     pub fn forgets_id(self) -> bool {
         self == FailedJoin::ForgetsId
     }

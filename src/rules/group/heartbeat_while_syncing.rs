@@ -15,7 +15,8 @@ rule! {
 }
 
 impl HeartbeatWhileSyncing {
-    /// Returns the error of the heartbeat response, if any. A heartbeat without an error renews the session.
+    /// Returns the error for a heartbeat in group state CompletingRebalance, if any. A heartbeat without an error
+    /// renews the member's session.
     pub fn error(self) -> Option<KafkaError> {
         (self == HeartbeatWhileSyncing::Refused).then_some(KafkaError::RebalanceInProgress)
     }

@@ -14,7 +14,7 @@ rule! {
 }
 
 impl IllegalGeneration {
-    /// Returns whether the consumer keeps its member id.
+    /// Returns whether the consumer keeps its member id after ILLEGAL_GENERATION.
     pub fn keeps_id(self) -> bool {
         self == IllegalGeneration::KeepsId
     }

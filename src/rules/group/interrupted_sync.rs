@@ -14,7 +14,7 @@ rule! {
 }
 
 impl InterruptedSync {
-    /// Returns whether the consumer resets its generation.
+    /// Returns whether the consumer resets its generation when SyncGroup fails with REBALANCE_IN_PROGRESS.
     pub fn forgets_generation(self) -> bool {
         self == InterruptedSync::ForgetsGeneration
     }

@@ -15,7 +15,8 @@ rule! {
 }
 
 impl LateMember {
-    /// Returns whether the session timer of the removed member keeps running.
+    /// Returns whether a member's session timer keeps running after the coordinator has removed the member for missing
+    /// a rebalance.
     pub fn has_a_session(self) -> bool {
         self == LateMember::RunsOn
     }

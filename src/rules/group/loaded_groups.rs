@@ -19,7 +19,8 @@ rule! {
 }
 
 impl LoadedGroups {
-    /// Returns whether the coordinator caches the groups after this buffer. `is_last`: no further buffer follows.
+    /// Returns whether a group coordinator that is loading `__consumer_offsets` adds the groups read so far to its
+    /// cache after the current buffer. `is_last`: no further buffer follows.
     pub fn takes_over(self, is_last: bool) -> bool {
         is_last || self == LoadedGroups::EachBuffer
     }

@@ -15,7 +15,7 @@ rule! {
 }
 
 impl LoadedOffsets {
-    /// Returns the first offset that the coordinator does not load.
+    /// Returns the offset in `__consumer_offsets` up to which (exclusive) a new group coordinator loads records.
     pub fn end(self, high_watermark: Offset, log_end: Offset) -> Offset {
         match self {
             LoadedOffsets::ToHighWatermark => high_watermark,

@@ -27,7 +27,8 @@ pub enum Asks {
 }
 
 impl LoadingGroup {
-    /// Returns the error of the response, or `None` if the request succeeds.
+    /// Returns the error with which a group coordinator that is still loading responds to a request, or `None` if the
+    /// request succeeds.
     pub fn error(self, asks: Asks) -> Option<KafkaError> {
         match (self, asks) {
             (LoadingGroup::NotCoordinator, _) => Some(KafkaError::NotCoordinator),

@@ -21,8 +21,8 @@ rule! {
 }
 
 impl LoneCoordinator {
-    /// Returns whether the consumer looks up a coordinator for auto-commit. `has_looked`: it has done so before, and no
-    /// other call has needed the coordinator since.
+    /// Returns whether a consumer with manual assignment looks up the group coordinator for auto-commit. `has_looked`:
+    /// the consumer has looked it up before, and no other call has needed the coordinator after that.
     pub fn looks(self, has_looked: bool) -> bool {
         match self {
             LoneCoordinator::Never => false,
@@ -31,7 +31,7 @@ impl LoneCoordinator {
         }
     }
 
-    /// Returns whether `poll` waits until a coordinator is known.
+    /// Returns whether `poll` of a consumer with manual assignment waits until the group coordinator is known.
     pub fn is_awaited(self) -> bool {
         self == LoneCoordinator::AtEveryPoll
     }

@@ -1,5 +1,5 @@
-//! The order of the members decides which partitions each one gets, so a restart that changes the order moves
-//! partitions.
+//! The order in which an assignor sorts a group's members decides which partitions each member gets. A consumer restart
+//! that changes the order therefore moves partitions.
 
 use crate::era::Release;
 

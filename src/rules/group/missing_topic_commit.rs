@@ -16,7 +16,7 @@ rule! {
 }
 
 impl MissingTopicCommit {
-    /// Returns whether the consumer retries the commit.
+    /// Returns whether the consumer retries an offset commit for a topic that the group coordinator does not know.
     pub fn tries_again(self) -> bool {
         self == MissingTopicCommit::TriesAgain
     }

@@ -1,5 +1,5 @@
-//! A group leader requests metadata for the topics of its group. A topic that it has just subscribed to is not among
-//! them yet.
+//! The leader of a consumer group requests metadata for the topics that the group subscribes to. A topic that the
+//! leader itself has just subscribed to is not among them yet.
 
 use crate::era::Release;
 
@@ -15,8 +15,8 @@ rule! {
 }
 
 impl NewSubscription {
-    /// Returns whether the leader requests metadata for its newly subscribed topics. `commits`: it commits before it
-    /// rejoins.
+    /// Returns whether the leader of a consumer group requests metadata for its newly subscribed topics. `commits`: the
+    /// leader commits offsets before it rejoins.
     pub fn asks_for_own(self, commits: bool) -> bool {
         self == NewSubscription::OfBoth || !commits
     }

@@ -30,7 +30,8 @@ rule! {
     }
 }
 
-/// The kind of consumers that use a group's offsets.
+/// Whether a group with committed offsets has members, had members, or never had any. This decides when its offsets
+/// expire.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Users {
     /// The group never had a member: its consumers assign their partitions manually.
@@ -49,11 +50,12 @@ pub enum Users {
 pub enum Runs {
     /// The offsets do not expire.
     Never,
-    /// The retention time counts from the commit.
+    /// The retention time of an offset starts when the offset is committed.
     FromCommit,
-    /// The retention time counts from the commit, but only for topics that no member subscribes to.
+    /// The retention time of an offset starts when the offset is committed. Offsets of topics that a member subscribes
+    /// to do not expire.
     FromCommitUnlessSubscribed,
-    /// The retention time counts from when the last member left.
+    /// The retention time of the offsets starts when the last member leaves the group.
     FromEmpty,
 }
 

@@ -1,4 +1,5 @@
-//! A consumer without a coordinator sends no heartbeats, so one is soon always due (rule `poll-while-joining`).
+//! A consumer that does not know its group coordinator sends no heartbeats, so a heartbeat is soon permanently overdue.
+//! That can make `poll` spin (rule `poll-while-joining`).
 
 use crate::era::Release;
 
@@ -17,7 +18,8 @@ rule! {
 }
 
 impl PollWithoutCoordinator {
-    /// Returns whether `poll` proceeds to fetch records before its timeout expires.
+    /// Returns whether `poll` proceeds to fetch records before its timeout expires, instead of waiting to find the
+    /// group coordinator.
     pub fn goes_on(self, knows_coordinator: bool) -> bool {
         self == PollWithoutCoordinator::GoesOn || knows_coordinator
     }

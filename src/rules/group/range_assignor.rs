@@ -14,8 +14,8 @@ rule! {
 }
 
 impl RangeAssignor {
-    /// Returns whether the assignor considers racks. If so, it iterates over the known topics, not over the
-    /// subscriptions.
+    /// Returns whether the range assignor considers racks. If so, it iterates over the topics in the metadata, not over
+    /// the members' subscriptions.
     pub fn knows_racks(self) -> bool {
         self == RangeAssignor::Racks
     }

@@ -13,7 +13,8 @@ rule! {
 }
 
 impl RejoinTimeouts {
-    /// Returns the timeout that applies: that of the `first` JoinGroup request, or that of the `newest`.
+    /// Returns the session or rebalance timeout of a member that rejoins: either the value of its `first` JoinGroup
+    /// request, or that of its `newest` one.
     pub fn choose<T>(self, first: T, newest: T) -> T {
         match self {
             RejoinTimeouts::Kept => first,

@@ -1,5 +1,5 @@
-//! The heartbeat thread of a consumer keeps running when the application is stuck, so it must leave the group itself
-//! (KIP-62, 0.10.1).
+//! The heartbeat thread of a consumer keeps running when the application is stuck, so that thread must make the
+//! consumer leave the group (KIP-62, 0.10.1).
 //!
 //! The value `stays`, which no release has, shows what would happen otherwise: heartbeats continue, so the coordinator
 //! considers the member healthy, and waits for it only in a rebalance.
@@ -18,7 +18,7 @@ rule! {
 }
 
 impl SilentApplication {
-    /// Returns whether the consumer leaves its group.
+    /// Returns whether the consumer leaves its group when `max.poll.interval.ms` expires.
     pub fn leaves(self) -> bool {
         match self {
             SilentApplication::Leaves => true,

@@ -29,13 +29,14 @@ rule! {
 /// What the coordinator does with the JoinGroup request of a rejoining static member.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Rejoin {
-    /// Respond with the current generation.
+    /// The coordinator responds to the static member's JoinGroup request at once, with the current generation.
     Answer,
-    /// Write the group metadata to the log, then respond.
+    /// The coordinator writes the group metadata to its log, and then responds to the static member's JoinGroup
+    /// request.
     Store,
     /// Start a rebalance.
     Rebalance,
-    /// Let the request wait for the rebalance in progress.
+    /// The static member's JoinGroup request waits for the rebalance that is in progress.
     Wait,
 }
 

@@ -36,13 +36,13 @@ rule! {
 }
 
 impl StickyAssignor {
-    /// Whether a subscription to a topic that does not exist breaks the assignment (KAFKA-7962).
+    /// Returns whether the sticky assignor fails if a member subscribes to a topic that does not exist (KAFKA-7962).
     pub fn needs_all_topics(self) -> bool {
         self == StickyAssignor::AsClaimed
     }
 
-    /// Returns whether the assignor throws if a member owned partitions and no member subscribes to a topic that has
-    /// any (KAFKA-7962).
+    /// Returns whether the sticky assignor throws an exception if there are no partitions to assign, but a member owned
+    /// partitions before (KAFKA-7962).
     pub fn needs_a_partition(self) -> bool {
         self == StickyAssignor::AsClaimed
     }
@@ -68,8 +68,9 @@ impl StickyAssignor {
         self >= StickyAssignor::EqualApart
     }
 
-    /// Returns whether the sticky assignor loses the owned partitions of the members that precede the first member with
-    /// a different subscription. Their user data buffers are already consumed, and are not rewound (until KAFKA-12675).
+    /// Returns whether the sticky assignor forgets the owned partitions of some members when subscriptions differ. It
+    /// has already read the user data of the members before the first different subscription, and does not rewind those
+    /// buffers (until KAFKA-12675).
     pub fn reads_claims_once(self) -> bool {
         matches!(self, StickyAssignor::EqualApart | StickyAssignor::DoubleVoid)
     }
@@ -92,7 +93,7 @@ impl StickyAssignor {
         self >= StickyAssignor::Quotas
     }
 
-    /// Returns whether the assignor's internal maps are keyed by partition. Later releases key them by topic.
+    /// Returns whether the sticky assignor's internal maps are keyed by partition. Later releases key them by topic.
     pub fn maps_partitions(self) -> bool {
         self <= StickyAssignor::DoubleVoid
     }
@@ -103,8 +104,9 @@ impl StickyAssignor {
         self >= StickyAssignor::OlderClaims
     }
 
-    /// Returns whether a rejected ownership claim from an older generation still overwrites the partition's recorded
-    /// owner, so that the next claim is not compared with the newer one.
+    /// Returns whether the sticky assignor records a member as a partition's owner even though it rejects the member's
+    /// claim as being from an older generation. The next claim is then compared with the rejected claim, not with the
+    /// newer one.
     pub fn forgets_the_newer_owner(self) -> bool {
         matches!(self, StickyAssignor::OlderClaims | StickyAssignor::Racks)
     }
@@ -114,7 +116,8 @@ impl StickyAssignor {
         self >= StickyAssignor::Racks
     }
 
-    /// Returns the smallest difference between the partition counts of two members that counts as unbalanced.
+    /// Returns the smallest difference between the partition counts of two members that the sticky assignor treats as
+    /// unbalanced.
     pub fn gap_to_move(self) -> usize {
         if self >= StickyAssignor::OneMore { 2 } else { 1 }
     }

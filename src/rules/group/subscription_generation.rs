@@ -17,12 +17,13 @@ rule! {
 }
 
 impl SubscriptionGeneration {
-    /// Returns whether the generation is stored in the assignor's user data.
+    /// Returns whether a consumer reports the generation of its owned partitions in the assignor's user data.
     pub fn in_user_data(self) -> bool {
         self != SubscriptionGeneration::Nowhere
     }
 
-    /// Returns whether the generation is stored in a field of the subscription (version 2).
+    /// Returns whether a consumer reports the generation of its owned partitions in a field of the subscription
+    /// (version 2).
     pub fn in_field(self) -> bool {
         self == SubscriptionGeneration::Field
     }

@@ -14,7 +14,8 @@ rule! {
 }
 
 impl UnstoredJoin {
-    /// Returns whether the consumer rejoins instead of throwing an exception.
+    /// Returns whether the consumer rejoins, instead of throwing an exception, when JoinGroup fails with
+    /// REBALANCE_IN_PROGRESS.
     pub fn joins_again(self) -> bool {
         self == UnstoredJoin::JoinsAgain
     }
