@@ -123,7 +123,8 @@ impl Figures {
         }
     }
 
-    /// Returns the number of written records, without the lost `acks=0` records, which may never have been appended.
+    /// Returns the number of written records. Lost `acks=0` records are excluded, because they may never have been
+    /// appended.
     pub fn really_written(&self) -> u64 {
         self.written - self.lost_unconfirmed
     }
@@ -175,8 +176,8 @@ impl Figures {
             all.collect::<Vec<_>>()
         };
         let too_few = |outage: &Outage| match outage.highest_minimum {
-            // With `min.insync.replicas=1`, a partition is below the minimum only while it has no leader, which is
-            // reported separately.
+            // With `min.insync.replicas=1`, a partition has too few in-sync replicas only while it has no leader. That
+            // time is already reported as time without a leader.
             0 | 1 => (Micros::ZERO, Micros::ZERO),
             _ => (outage.longest_below_min_isr, outage.below_min_isr),
         };
@@ -212,8 +213,11 @@ impl Figures {
         }
         // A record whose send failed may still have been written and read.
         let of = if read_once < written { format!(" of {written}") } else { String::new() };
-        let again =
-            if read_again > 0 { format!(", {read_again} of them more than once") } else { String::new() };
+        let again = if read_again > 0 {
+            format!(", {read_again} of those records more than once")
+        } else {
+            String::new()
+        };
         Some(format!("{read_once}{of} read{again}"))
     }
 
@@ -264,7 +268,7 @@ impl Figures {
             (self.open > 0).then(|| format!("{} {} in OPEN transactions", self.open, records(self.open)));
         let leaderless = self.left_leaderless.split_first().map(|(first, others)| match others.len() {
             0 => format!("{first} ends WITHOUT A LEADER"),
-            more => format!("{first} and {more} more end WITHOUT A LEADER"),
+            more => format!("partitions {first} and {more} more end WITHOUT A LEADER"),
         });
         open.into_iter().chain(leaderless).collect()
     }
@@ -292,7 +296,7 @@ impl Figures {
         }
         told.extend(self.outages_in_words());
         told.extend(self.read_in_words());
-        if told.is_empty() { "nothing sent, nothing read".to_owned() } else { told.join("; ") }
+        if told.is_empty() { "no records were sent or read".to_owned() } else { told.join("; ") }
     }
 
     /// Returns the client statistics as pairs of label and number, for tables that compare runs.
@@ -310,11 +314,11 @@ impl Figures {
             ("calls of poll that threw", self.failed_polls.values().sum()),
             ("commits failed", self.failed_commits.values().sum()),
             ("transactional calls that threw", self.failed_calls.values().sum()),
-            ("longest wait, ms", self.waited().millis()),
-            ("mean wait, ms", self.mean_wait.unwrap_or_default().millis()),
-            ("longest without a leader, ms", self.leaderless().millis()),
-            ("longest below min.insync.replicas, ms", self.below_min_isr().millis()),
-            ("longest without a reader in a group, ms", self.unread().millis()),
+            ("longest wait for a send() result, ms", self.waited().millis()),
+            ("mean wait for a send() result, ms", self.mean_wait.unwrap_or_default().millis()),
+            ("longest time without a leader, ms", self.leaderless().millis()),
+            ("longest time below min.insync.replicas, ms", self.below_min_isr().millis()),
+            ("longest time a group's partition had no consumer, ms", self.unread().millis()),
         ]
     }
 
@@ -389,7 +393,7 @@ fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
     // Comparison tables show an outage's longest uninterrupted duration, so report that first, and add the total
     // duration if it is clearly larger.
     let at_once = match *total >= *longest + LONG_WAIT {
-        true => format!(" in a row, {} ms in total", total.millis()),
+        true => format!(" in one outage, {} ms in all outages", total.millis()),
         false => String::new(),
     };
     Some(format!("{what} {} ms{at_once} ({worst}{others})", longest.millis()))

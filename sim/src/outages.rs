@@ -1,5 +1,5 @@
-//! Measures how long each partition had no leader, had fewer in-sync replicas than `min.insync.replicas`, or had no
-//! reader in a consumer group ([`Unread`]).
+//! Measures how long each partition had no leader, had fewer in-sync replicas than `min.insync.replicas`, or was not
+//! being read by any member of a consumer group ([`Unread`]).
 //!
 //! Outages are measured as clients experience them, from the start of the scenario's steps:
 //!
@@ -47,8 +47,8 @@ pub struct Outage {
     pub below_min_isr: Micros,
     /// The longest continuous time with fewer in-sync replicas than `min.insync.replicas`.
     pub longest_below_min_isr: Micros,
-    /// The highest `min.insync.replicas` that applied. If it is 1, the partition was below the minimum only while it
-    /// had no leader.
+    /// The highest `min.insync.replicas` that the partition had. If that is 1, the partition had too few in-sync
+    /// replicas only while it had no leader.
     pub highest_minimum: usize,
 }
 
@@ -59,7 +59,8 @@ impl Outage {
     }
 }
 
-/// Tracks for all partitions how long each had no leader, too few in-sync replicas, or no reader in a consumer group.
+/// Tracks how long each partition had no leader, had too few in-sync replicas, or was not being read by any member of a
+/// consumer group.
 #[derive(Clone, Default, Debug)]
 pub struct Outages {
     partitions: Arc<PartitionMap<Partition>>,
@@ -86,7 +87,7 @@ struct Partition {
     below_min_isr: Stopwatch,
 }
 
-/// Measures how long a condition holds.
+/// A stopwatch that measures how long a condition is true, such as a partition having no leader.
 #[derive(Copy, Clone, Default, Debug)]
 struct Stopwatch {
     since: Option<Time>,
@@ -102,7 +103,7 @@ impl Stopwatch {
         }
     }
 
-    /// Returns the total time and the longest continuous time.
+    /// Returns how long the measured condition has been true: in total, and for the longest continuous period.
     fn read(&self, now: Time) -> (Micros, Micros) {
         let current = self.since.map_or(Micros::ZERO, |since| now.since(since));
         (self.total + current, self.longest.max(current))
@@ -329,7 +330,7 @@ fn update_partition(
         // Ignore a stale leader that has not yet learned of the newer epoch.
         Some(_) => return,
     }
-    partitions.get_mut(of).expect("it is known").look(context);
+    partitions.get_mut(of).expect("the partition is already tracked").look(context);
 }
 
 fn worst(

@@ -43,7 +43,7 @@ use std::sync::{Arc, OnceLock};
 pub struct Audit {
     /// The final state of each record or batch that an application sent, oldest first.
     pub records: Records,
-    /// The entries of `records` whose records were lost.
+    /// The records that were lost during the run: a subset of `records`.
     lost: Vec<Audited>,
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
@@ -66,7 +66,8 @@ pub struct Records {
 #[derive(PartialEq, Debug)]
 struct AuditResult {
     name: Arc<str>,
-    /// The name of the error in the producer's release. Empty if the send did not fail.
+    /// Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if `send()` did
+    /// not fail.
     error: &'static str,
     /// The batch that contains the record, found by searching the logs, if the producer received no offset.
     found: Option<BatchInfo>,
@@ -115,11 +116,11 @@ pub struct NeverSent {
 pub struct Audited {
     /// The name of the first record that was sent.
     pub name: Arc<str>,
-    /// Whether `name` is a name that the scenario gave. If false, `name` is the record's size.
+    /// Whether the scenario gave the record a name. If false, the `name` field holds the record's size instead.
     pub is_named: bool,
     /// The number of records that were sent together.
     pub count: u64,
-    /// The number of the application's `send()` calls that this entry represents.
+    /// The number of `send()` calls with which the application sent these records.
     pub sends: u64,
     /// The partition that the records were sent to.
     pub partition: TopicPartition,
@@ -155,13 +156,14 @@ impl Audited {
     }
 }
 
-/// The result that an application received for a record. Formatted only on demand, because most results are never
-/// shown.
+/// The result that an application received for a record: an acknowledgement, an error, or none yet. It is converted to
+/// text only on demand, because most results are never printed.
 #[derive(Clone, Debug)]
 pub struct Told {
     outcome: Outcome,
     acks: Acks,
-    /// The name of the error in the producer's release. Empty if the send did not fail.
+    /// Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if `send()` did
+    /// not fail.
     error: &'static str,
 }
 
@@ -180,7 +182,8 @@ impl Told {
         &self.outcome
     }
 
-    /// Returns Kafka's name of the error in the producer's release, or an empty string if the send did not fail.
+    /// Returns Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if
+    /// `send()` did not fail.
     pub fn error(&self) -> &'static str {
         self.error
     }
@@ -282,8 +285,8 @@ impl Audit {
                             .get_or_insert_with(send.partition, || count_unmatched_records(ghost, ledger));
                         fate_of_unmatched_send(send, unmatched)
                     }
-                    // A batch that was found by searching the logs for the record's name is taken as the record's batch
-                    // only with `acks=0`, where the producer never receives an offset.
+                    // With `acks=0` the producer never receives an offset. Only in that case is a batch that was found
+                    // by searching the logs for the record's name accepted as the record's batch.
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let fate = fate(ghost, send, send.last_batch().or(found), nodes, &copies);
@@ -365,8 +368,8 @@ impl Disks<'_> {
         log[from..].iter().take_while(|held| held.base_offset == batch.base_offset).any(|held| held == batch)
     }
 
-    /// Adjusts the final state (`fate`) of a transactional record that the leader has, according to how its transaction
-    /// ended.
+    /// Returns the final state of a transactional record that is in the leader's log, taking into account whether its
+    /// transaction was committed, was aborted or is still open.
     fn in_transaction(&mut self, ghost: &CommittedLog, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
@@ -385,7 +388,7 @@ impl Disks<'_> {
         match decided.get(&batch.base_offset) {
             // The broker treated the record's batch as a duplicate of a delayed batch, and did not append it.
             Some((_, names)) if send.is_named() && !names.contains(&send.record) => {
-                Fate::Lost { declared: None, how: "a different record is at its offset".to_owned() }
+                Fate::Lost { declared: None, how: "a different record is at this record's offset".to_owned() }
             }
             Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => Fate::Torn(*marker),
             Some((Decided::Aborted(_), _)) => Fate::Aborted,
@@ -458,9 +461,9 @@ fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> boo
     ghost.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
 }
 
-/// Returns the number of records in a partition whose sender is unknown, and whether they were counted in the current
-/// leader's log. Without a leader, returns the highest count of any replica. The count is 0 if leaders append batches
-/// unchanged, because every `acks=0` batch is then identified by its CRC.
+/// Counts the records in a partition's log that cannot be matched with any `send()` call. The current leader's log is
+/// used, and the returned flag is then true. Without a leader, the highest count of any replica is returned. The count
+/// is 0 if leaders append batches unchanged, because every `acks=0` batch is then identified by its CRC.
 fn count_unmatched_records(ghost: &CommittedLog, ledger: &Ledger) -> (u64, bool) {
     if ledger.keeps_bytes(ghost.partition) {
         return (0, false);
@@ -484,7 +487,7 @@ fn fate_of_unmatched_send(send: &Send, (unmatched, are_kept): &mut (u64, bool)) 
         *unmatched = left;
         return if *are_kept { Fate::Kept } else { Fate::NotPromised };
     }
-    Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended it".to_owned() }
+    Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended the record".to_owned() }
 }
 
 fn fate(
@@ -538,7 +541,8 @@ fn fate(
             .rev()
             .find(|(old, _)| old.batch == batch)
             .and_then(|(_, declared)| *declared)
-            // The batch is not in `CommittedLog::lost` yet if no replica that lacks it has been elected leader.
+            // A lost batch is added to `CommittedLog::lost` only when a replica that lacks it is elected leader. Before
+            // that, check directly whether the settings allow its loss.
             .or_else(|| ghost.excuse(&batch))
             .map(|d| d.name()),
     };
@@ -546,13 +550,18 @@ fn fate(
     let how = match ghost.last_drop(&batch) {
         _ if damaged.is_some() && copies.is_empty() => {
             let node = damaged.map_or("a broker", |seen| nodes.name(seen.node));
-            format!("the only remaining copy, on {node}, fails its CRC check")
+            format!("the record's last copy, on {node}, fails its CRC check")
         }
         Some(drop) => {
-            format!("{} dropped it at {} ms due to {}", nodes.name(drop.node), drop.at.millis(), drop.why)
+            format!(
+                "{} dropped the record at {} ms due to {}",
+                nodes.name(drop.node),
+                drop.at.millis(),
+                drop.why
+            )
         }
-        None if copies.is_empty() => "no copy is left".to_owned(),
-        None => "the current leader never had it".to_owned(),
+        None if copies.is_empty() => "no replica has the record".to_owned(),
+        None => "the current leader never had the record".to_owned(),
     };
     Fate::Lost { declared, how }
 }

@@ -67,7 +67,7 @@ impl Kind {
                     "no-silent-gap",
                     "whole-transaction",
                 ],
-                "a loss that the settings allow, or the consumer started at a later offset",
+                "the settings allow the data loss, or the consumer started at a later offset",
             ),
             Kind::Duplicate => (
                 &["exactly-once-append", "appended-once"],
@@ -84,9 +84,12 @@ impl Kind {
             }
             Kind::InconsistentOffsets => (
                 &["offset-unique", "consistent-read", "leader-completeness"],
-                "after a loss that the settings allow",
+                "the settings allowed a data loss, and offsets were reused",
             ),
-            Kind::Unseen => (&["consumers-arrive", "consumer-progress", "fetch-progress"], "not read yet"),
+            Kind::Unseen => (
+                &["consumers-arrive", "consumer-progress", "fetch-progress"],
+                "no consumer has read the record yet",
+            ),
         }
     }
 }
@@ -109,8 +112,10 @@ impl Anomaly {
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
         let why = match (self.kind, self.by_loss) {
             (_, 0) => why,
-            (Kind::Unseen, all) if all == self.about.len() => "lost before any consumer read it",
-            (Kind::Unseen, _) => "not read yet, or lost before any consumer read it",
+            (Kind::Unseen, all) if all == self.about.len() => {
+                "the record was lost before any consumer read it"
+            }
+            (Kind::Unseen, _) => "the records are not read yet, or were lost before any consumer read them",
             (Kind::NonmonotonicSend, all) if all == self.about.len() => {
                 "an earlier record was lost, and its offset was reused"
             }
@@ -164,8 +169,8 @@ impl ClientSide {
         }
     }
 
-    /// Checks a consumer's poll or other result for anomalies. `differs` is an offset at which an earlier read returned
-    /// a different record.
+    /// Checks a result that a consumer received, such as a poll, for anomalies such as skipped or repeated records.
+    /// `differs` is an offset at which an earlier read returned a different record.
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, differs: Option<Offset>) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
@@ -286,8 +291,8 @@ pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
     (count(Kind::Duplicate), count(Kind::NonmonotonicSend))
 }
 
-/// Finds lost batches: those that the leader lacks although they were not deleted or, without a leader, that some
-/// replica has dropped.
+/// Finds the batches that a partition has lost. A batch is lost if the leader lacks it and no operator deleted it. If
+/// there is no leader, a batch is lost if some replica has dropped it.
 struct LostBatches<'a> {
     history: &'a History,
     dropped: BTreeMap<TopicPartition, BTreeSet<(Offset, u32)>>,

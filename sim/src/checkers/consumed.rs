@@ -109,7 +109,8 @@ impl Consumed {
     }
 }
 
-/// The reader for which records that are read twice are counted: a group, or a consumer without a group.
+/// A consumer group, or a consumer without a group. Records that are read twice are counted separately for each of
+/// these.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reader {
     Group(Arc<str>),
@@ -130,7 +131,8 @@ impl Read {
         if !self.by_reader.contains_key(reader) {
             self.by_reader.insert(reader.clone(), Spans::default());
         }
-        let own = self.by_reader.get_mut(reader).expect("the reader was just inserted");
+        let own =
+            self.by_reader.get_mut(reader).expect("the group or consumer was just inserted into the map");
         for (from, to) in own.common(start, end) {
             self.again.add(from, to, records.min((to - from) as u64));
         }

@@ -18,7 +18,8 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
-/// The partitions that the last simulation event deleted, and the client results in it that came from a deleted topic.
+/// The partitions that were deleted in the last simulation event, and the responses from deleted topics that clients
+/// received in that event.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Deletions {
     /// The partitions that were deleted in the event.

@@ -1,5 +1,5 @@
-//! The cases in which a partition or a client may make no progress in a stable cluster without a bug. They are computed
-//! from the cluster's state, never from the steps of the scenario.
+//! The situations in which a partition or a client makes no progress in a stable cluster although Kafka behaves
+//! correctly. They are computed from the cluster's state, never from the steps of the scenario.
 //!
 //! A partition may have no eligible leader: every ISR member is down, and unclean leader election is disabled or no
 //! other replica is running. Kafka is right to wait, because only the ISR members are sure to have all committed
@@ -50,7 +50,7 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
 pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
     if ghost.deletion == Deletion::Begun {
-        return Some("its topic is being deleted".to_owned());
+        return Some("the topic is being deleted".to_owned());
     }
     let can_lead = |seen: &Seen| seen.alive && ghost.in_controller_isr(seen);
     if ghost.replicas.iter().any(can_lead) {
@@ -65,7 +65,7 @@ pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
     let verb = if isr.len() == 1 { "is" } else { "are all" };
-    Some(format!("its ISR [{}] {verb} down, and no other replica may be elected", isr.join(",")))
+    Some(format!("the ISR [{}] {verb} down, and no other replica may be elected", isr.join(",")))
 }
 
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.

@@ -79,15 +79,15 @@ pub struct Order {
     pub record: RecordName,
     /// The number of records.
     pub count: usize,
-    /// The number of `send()` calls that the entry represents: one, or one for each record if the producer has merged
-    /// them.
+    /// The number of `send()` calls for these records: one, or one for each record if the simulated producer has merged
+    /// several calls into one entry.
     sends: usize,
     /// The producer's `acks` setting.
     pub acks: Acks,
 }
 
-/// The number of recent `send()` calls that are searched for equal parameters (an `Order`) to share: about one for each
-/// producer.
+/// How many recent `send()` calls are searched for one with the same parameters (`Order`), so that a new call can share
+/// them and save memory. That is about one call for each producer.
 const LOOKBACK: usize = 8;
 
 impl Deref for Send {
@@ -104,18 +104,19 @@ impl Send {
         self.record.text()
     }
 
-    /// Returns the number of the application's `send()` calls that this entry represents.
+    /// Returns the number of `send()` calls with which the application sent these records.
     pub fn sends(&self) -> u64 {
         self.order.sends as u64
     }
 
-    /// Returns the log entries after the first, if the sent records were stored as several entries.
+    /// In message formats before v2 each record is a separate log entry. Returns the entries of all sent records but
+    /// the first.
     pub fn rest(&self) -> &[BatchInfo] {
         self.rest.as_deref().map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the batch of the sent records, or their last log entry if there are several. A log that has the last
-    /// entry has all of them.
+    /// Returns the batch that contains the sent records. In message formats before v2, where each record is a separate
+    /// log entry, returns the last entry: a log that has that entry has all the records.
     #[inline]
     pub fn last_batch(&self) -> Option<BatchInfo> {
         self.rest().last().copied().or(self.batch)
@@ -227,7 +228,7 @@ impl Ledger {
         self.enter(producer, handed, 1, at);
     }
 
-    /// Records that a producer has merged `count` `send()` calls of one record each, which are tracked as one entry.
+    /// Records `count` `send()` calls of one record each, which the simulated producer has merged, as a single entry.
     pub(crate) fn on_taken(
         &mut self,
         producer: NodeId,
@@ -267,7 +268,7 @@ impl Ledger {
                 let place = self.sends.partition_point(|known| known.id < entry.id);
                 assert!(
                     self.sends.get(place).is_none_or(|known| known.id != entry.id),
-                    "each send id is used only once"
+                    "each `SendId` is used for only one send() call"
                 );
                 self.sends.insert(place, entry);
             }
@@ -296,9 +297,9 @@ impl Ledger {
                     if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
                         return Some(batch);
                     }
-                    // The batch at the acknowledged offset may not contain this record. The response may be delayed,
-                    // and the broker may have truncated the record and become a follower since. Or the broker treats a
-                    // record that it has truncated as a duplicate, and a different record is at that offset.
+                    // The batch at the acknowledged offset may not contain this record, for two reasons. The response
+                    // may have been delayed while the broker became a follower and truncated the record. Or the broker
+                    // rejected a retry as a duplicate of a record that it had already truncated.
                     let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
                     let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch))
@@ -343,7 +344,8 @@ impl Ledger {
 
     /// Records that a producer has reported a `send()` call as complete without an offset, as it does with `acks=0`.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
-        // In some releases a duplicate batch is also acknowledged without an offset (rule `forgotten-batch`).
+        // In some releases a broker acknowledges a duplicate batch without an offset (the release-dependent rule
+        // `forgotten-batch`), so a missing offset does not imply `acks=0`.
         if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
             return;
         }
@@ -422,11 +424,12 @@ impl Ledger {
         let is_left = |send: &SendId| self.get(*send).is_some_and(|send| send.producer == producer);
         let left: Vec<SendId> = self.open.iter().copied().filter(is_left).collect();
         for send in left {
-            self.get_mut(send).expect("the send was just found").is_orphan = true;
+            self.get_mut(send).expect("the send() call was just found").is_orphan = true;
         }
     }
 
-    /// Returns the log entries of a `send()` call's second and later records, in message formats before v2.
+    /// In message formats before v2 each record is a separate log entry. Returns the entries that follow `first` and
+    /// hold the other records that were sent together with it.
     fn entries_after(
         &self,
         send: SendId,
@@ -435,7 +438,8 @@ impl Ledger {
         history: &History,
     ) -> Vec<BatchInfo> {
         let Some(entry) = self.get(send).filter(|entry| entry.count > 1) else { return Vec::new() };
-        // A batch of several records holds all records of the `send()` call, or as many of them as fit.
+        // If the first batch has several records, no further log entries need to be matched: it holds all records that
+        // were sent together, or as many of them as fit.
         if first.last_offset > first.base_offset || first.epoch != LeaderEpoch::NONE {
             return Vec::new();
         }
@@ -452,7 +456,7 @@ impl Ledger {
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
         let gone: Vec<SendId> = self.sends.iter().filter(of_partition).map(|send| send.id).collect();
         for send in gone {
-            self.get_mut(send).expect("the send was just found").is_deleted = true;
+            self.get_mut(send).expect("the send() call was just found").is_deleted = true;
         }
         self.by_batch.remove(partition);
         self.transactions.topic_is_deleted(partition);

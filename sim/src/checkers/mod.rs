@@ -33,7 +33,7 @@ pub mod properties;
 mod tests;
 mod unanswered;
 
-// Each submodule is also reachable directly under `checkers`, whichever folder it is in.
+// Re-export the modules in the subfolders, so that each can also be imported directly from `checkers`.
 #[doc(no_inline)]
 pub use {from_scratch::*, memory::*, properties::*};
 
@@ -649,8 +649,9 @@ fn check_change(
     recheck_isr_members(lost_before, ghost, context);
 }
 
-/// Checks again that the ISR members have all committed records. That is needed if committed records were lost, or if a
-/// replica that had lost records has caught up, so that its loss no longer excuses missing records on other replicas.
+/// Checks again that the ISR members have all committed records. That is needed after committed records were lost. It
+/// is also needed after a replica that had lost data has caught up, because missing records on other replicas may then
+/// count as violations.
 fn recheck_isr_members(lost_before: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {

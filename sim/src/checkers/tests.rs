@@ -389,8 +389,8 @@ fn weak_isr() {
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected);
     }
-    // The log of a replica that was deleted and created again is not compared with that of a leader elected before the
-    // deletion, only with those of later leaders.
+    // A replica was deleted and created again. Its log is not compared with that of a leader elected before the
+    // deletion, only with the logs of later leaders.
     for (epoch, expected) in [(0, vec![]), (-1, vec!["weak-isr"])] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
         small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
@@ -566,8 +566,8 @@ fn at_the_end_the_isr_is_full_and_the_high_watermark_has_arrived() {
     assert_eq!(small.end(), ["isr-refills"]);
     small.ghost().replicas[2].alive = false;
     assert_eq!(small.end(), [""; 0]);
-    // The whole ISR has records above the high watermark. That is a violation unless a member lacks the records or is
-    // down.
+    // Every ISR member has records above the high watermark, so the high watermark should have advanced. That is a
+    // violation, unless a member lacks the records or is down.
     small.ghost().replicas[0].high_watermark = Offset(1);
     assert_eq!(small.end(), ["high-watermark-arrives"]);
     small.ghost().replicas[1].end = Offset(1);

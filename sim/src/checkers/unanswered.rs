@@ -37,8 +37,8 @@ impl Unanswered {
         self.latest = request.partitions.iter().map(crcs).collect();
     }
 
-    /// Matches a `send()` call of `records` records, which the producer has reported as complete, with the last
-    /// `acks=0` request.
+    /// Matches a completed `send()` call with its batch in the producer's most recent `acks=0` request. `records` is
+    /// the number of records that were sent together.
     pub fn is_done(&mut self, send: SendId, partition: TopicPartition, records: usize) {
         let Some((_, crcs, taken)) = self.latest.iter_mut().find(|(of, ..)| *of == partition) else { return };
         // Several `send()` calls share a batch. Before message format v2, each record is a separate log entry.

@@ -102,7 +102,7 @@ mod tests {
         assert_eq!(sampled.rate(at(10)), 2000, "60 in 30 s");
         // As in Kafka's `Rate.windowSize`, one window is added to the elapsed 10 s, because no whole window has passed
         // yet.
-        assert_eq!(sampled.rate(at(20)), 1500, "60 in 40 s");
+        assert_eq!(sampled.rate(at(20)), 1500, "60 recorded in 40 s is a rate of 1.5 per second");
         assert_eq!(sampled.rate(at(50)), 1500, "60 in the 40 s that have passed");
     }
 

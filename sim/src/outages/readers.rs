@@ -1,4 +1,4 @@
-//! Measures how long each partition of a consumer group had no reader.
+//! Measures how long no member of a consumer group was reading each of the group's partitions.
 //!
 //! A partition *has a reader* while it is owned by a group member that is running and can reach the partition's leader.
 //! Ownership is what the member's rebalance listener was given. Measurement starts when the partition is first
@@ -24,11 +24,11 @@ use std::sync::Arc;
 pub struct Unread {
     /// The id of the consumer group.
     pub group: Arc<str>,
-    /// The partition that had no reader.
+    /// The partition that no member of the group was reading.
     pub partition: TopicPartition,
-    /// The total time without a reader.
+    /// The total time during which no member of the group was reading the partition.
     pub total: Micros,
-    /// The longest continuous time without a reader.
+    /// The longest continuous time during which no member of the group was reading the partition.
     pub longest: Micros,
 }
 

@@ -32,8 +32,8 @@ use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of events between two comparisons of all partitions, including the unchanged ones, with the result of
-/// checking them from scratch.
+/// How often, in simulation events, the incremental checkers are compared with a from-scratch check of all partitions.
+/// In between, only changed partitions are compared.
 const ALL_EVERY: u64 = 32;
 
 /// A set of violations, each a property name and an offset.
@@ -144,15 +144,17 @@ impl Full {
                 describe(ghost)
             );
         }
-        // These checkers remember earlier states. The batch that they report may be in no log any more, or the
-        // from-scratch check may find the violation at a different offset.
+        // The checkers of these properties remember earlier states, so their reports need not match the from-scratch
+        // check exactly. The reported batch may be in no log any more, or the violation may be found at a different
+        // offset.
         let looser = [epoch_monotone::INFO.name, log_matching::INFO.name, weak_isr::INFO.name];
         let lost = |offset| leader_lost(ghost, offset);
         for finding in fresh.iter().filter(|finding| finding.partition == partition) {
             let is_shown = match finding.property {
                 name if looser.contains(&name) => broken.iter().any(|(property, _)| *property == name),
                 name if STATES.contains(&name) => broken.contains(&(name, finding.offset)),
-                // A batch that the current leader lacks leaves the committed log once the loss is reported.
+                // Once a lost batch is reported, it is removed from the checkers' list of committed batches, so the
+                // from-scratch check cannot find that violation again.
                 name if name == candidate_completeness::INFO.name => {
                     broken.contains(&(name, finding.offset)) || lost(finding.offset)
                 }
@@ -162,7 +164,7 @@ impl Full {
             let (now, ghost) = (nodes.now, describe(ghost));
             assert!(
                 is_shown,
-                "at {now:?} the recomputation from all logs does not confirm {finding:?}{ghost}"
+                "at {now:?} the from-scratch check of all logs does not confirm the reported violation {finding:?}{ghost}"
             );
         }
     }
@@ -255,7 +257,7 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
         assert_eq!(
             (state.leader, state.leader_epoch, &state.isr),
             (seen.leader, seen.leader_epoch, &seen.isr),
-            "state of {partition}"
+            "the checkers' copy of the state of {partition} is out of date"
         );
     }
     for (_, node) in nodes.broker_nodes() {
@@ -265,13 +267,16 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
             assert_eq!(
                 seen.alive,
                 nodes.slot(node).status != Status::Down,
-                "whether the broker of {partition} on {name} is running"
+                "the checkers are wrong about whether {name}, a replica of {partition}, is running"
             );
         }
         let Some(view) = broker.and_then(|broker| nodes.replica(broker, partition)) else { continue };
         let Some(seen) = seen else {
             // In KRaft mode a topic is gone before its replicas are, so this replica must belong to the deleted topic.
-            assert!(ghost.is_made_anew, "{partition} on {name} was never marked as changed");
+            assert!(
+                ghost.is_made_anew,
+                "{partition} on {name} exists, but was never reported to the checkers"
+            );
             continue;
         };
         let is = (
@@ -282,9 +287,18 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
             view.log.end_offset(),
         );
         let was = (seen.role, seen.leader_epoch, seen.high_watermark, seen.start, seen.end);
-        assert_eq!(is, was, "{partition} on {name} has changed, but was not marked as changed");
-        assert_eq!(view.isr, seen.isr, "ISR of {partition} on {name}");
-        assert!(view.log.batches().iter().eq(seen.batches.iter()), "the log of {partition} on {name}");
+        assert_eq!(
+            is, was,
+            "{partition} on {name} has changed, but the change was not reported to the checkers"
+        );
+        assert_eq!(
+            view.isr, seen.isr,
+            "the checkers' copy of the ISR of {partition} on {name} is out of date"
+        );
+        assert!(
+            view.log.batches().iter().eq(seen.batches.iter()),
+            "the checkers' copy of the log of {partition} on {name} is out of date"
+        );
     }
 }
 

@@ -21,8 +21,8 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A consumer's position, the base offset and CRC of its last batch, and whether some leader has lacked that batch
-/// since.
+/// A consumer's position, the base offset and CRC of the last batch that it read, and whether any leader has lacked
+/// that batch after the consumer read it.
 type ReaderState = (Offset, (Offset, u32), bool);
 
 /// All results that clients have received, and the violations found in them.
@@ -33,13 +33,14 @@ pub(in crate::checkers) struct ClientResults {
     given: BTreeMap<(NodeId, TopicPartition), ReadHistory>,
     /// The offsets at which a consumer skipped a committed record.
     gaps: BTreeSet<(TopicPartition, Offset)>,
-    /// The offsets at which a consumer read a record whose send had definitely failed.
+    /// The offsets at which a consumer read a record whose `send()` had failed with an error that guarantees that
+    /// nothing was written.
     refused: BTreeSet<(TopicPartition, Offset)>,
     /// The offsets at which a `read_committed` consumer read a record that was not committed.
     uncommitted: BTreeSet<(TopicPartition, Offset)>,
     /// The position and last batch of every consumer that has received records.
     positions: BTreeMap<(NodeId, TopicPartition), ReaderState>,
-    /// The initial consumer positions that were above every replica's log start offset.
+    /// The offsets at which consumers started to read although every replica's log start offset was lower.
     late_starts: BTreeSet<(TopicPartition, Offset)>,
     /// The consumer positions that were reset although they were valid on every leader.
     unjustified_resets: BTreeSet<(TopicPartition, Offset)>,
@@ -183,7 +184,8 @@ impl ClientResults {
         }
     }
 
-    /// Checks whether every current or former leader has each consumer's last batch. Called after every event.
+    /// For each consumer, checks whether every current or former leader has the last batch that the consumer read.
+    /// Called after every simulation event.
     pub(in crate::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
             let Some(ghost) = checks.history.get(*partition) else { continue };
@@ -286,7 +288,8 @@ impl ClientResults {
         }
     }
 
-    /// Records the batches in a poll that contain a record whose send had definitely failed.
+    /// Records the polled batches that contain a record whose `send()` had failed with an error that guarantees that
+    /// nothing was written.
     fn find_refused(&mut self, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
         let failed = self.deliveries.iter().filter_map(|(_, delivery)| match delivery {
@@ -311,7 +314,7 @@ impl ClientResults {
     pub(in crate::checkers) fn compare(&self, checks: &Checks, excused: &BTreeSet<TopicPartition>) {
         let reads = self.reads();
         for partition in checks.history.partitions() {
-            let ghost = checks.history.get(partition).expect("the partition is listed");
+            let ghost = checks.history.get(partition).expect("the partition is known to the checkers");
             let lossless = ghost.unclean.is_none() && ghost.lost.is_empty() && !excused.contains(&partition);
             let agree = |property: &'static str, mut again: BTreeSet<Offset>, exactly: bool| {
                 let is_current =
@@ -328,7 +331,7 @@ impl ClientResults {
                 let agrees = agrees || !checks.in_force(property);
                 assert!(
                     agrees,
-                    "{property} of {partition}: the checker found {found:?}, the recomputation {again:?}"
+                    "{property} of {partition}: the incremental checker found {found:?}, but the from-scratch check found {again:?}"
                 );
                 found.is_empty()
             };
@@ -348,14 +351,18 @@ impl ClientResults {
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
             assert!(
                 of_this(&self.uncommitted).iter().all(told),
-                "{} of {partition}",
+                "the incremental checker and the from-scratch check disagree about {} in {partition}",
                 committed_read::INFO.name
             );
             // At the end of the run the `definite-error` checker may report more records: those that are in a log but
             // were never read.
             let told =
                 |offset: &Offset| checks.found.contains(&(definite_error::INFO.name, partition, *offset));
-            assert!(of_this(&self.refused).iter().all(told), "{} of {partition}", definite_error::INFO.name);
+            assert!(
+                of_this(&self.refused).iter().all(told),
+                "the incremental checker missed a violation of {} in {partition}",
+                definite_error::INFO.name
+            );
             // With acks=1 acknowledged records can be lost, so the order of records is compared only if one log has all
             // of them.
             let holds_all = |seen: &Seen| {
@@ -367,7 +374,11 @@ impl ClientResults {
             let found = agree(producer_order::INFO.name, again.clone(), false);
             // The `producer-order` checker compares only consecutive records, so it need not report every reordered
             // record.
-            assert!(!all_stand || found == again.is_empty(), "producer-order of {partition}: {again:?}");
+            assert!(
+                !all_stand || found == again.is_empty(),
+                "the incremental checker and the from-scratch check disagree about producer-order in \
+                 {partition}: {again:?}"
+            );
             acked_and_gone(ghost, checks);
         }
     }

@@ -20,7 +20,7 @@ pub(in crate::checkers) struct Mechanisms {
     held: BTreeMap<(TopicPartition, NodeId), ReplicaCopy>,
     /// For each broker, its incarnation and the number of controller requests that it has applied.
     orders: BTreeMap<NodeId, (u32, u64)>,
-    /// For each partition and broker, the last leader epoch in which the broker was not an assigned replica, or was
+    /// For each partition and broker, the latest leader epoch in which the broker was not an assigned replica, or was
     /// being removed.
     out: BTreeMap<(TopicPartition, BrokerId), LeaderEpoch>,
 }
@@ -184,7 +184,7 @@ impl Mechanisms {
         let mut nothing = Vec::new();
         let context = context_without_event(checks, nodes, &mut nothing);
         for copies in bytes.into_values().filter(|copies| copies.len() > 1) {
-            let last = *copies.last().expect("there are several copies");
+            let last = *copies.last().expect("the log has several copies of the batch");
             let log = copies.into_iter().collect();
             if appended_once::problem(&last, &log, ghost, &context).is_some() {
                 broken.insert((appended_once::INFO.name, Some(partition), None));
@@ -242,7 +242,7 @@ impl Mechanisms {
             };
             assert!(
                 is_shown,
-                "at {:?} the recomputation from all replicas does not confirm {finding:?}",
+                "at {:?} the from-scratch check of all replicas does not confirm the reported violation {finding:?}",
                 nodes.now
             );
         }

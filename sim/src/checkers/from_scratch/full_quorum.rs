@@ -1,6 +1,7 @@
 //! For tests: checks the metadata quorum's properties from scratch, from the whole logs of all controllers.
 //!
-//! Only the decision whether lost disks excuse a loss of metadata is shared with the incremental checkers.
+//! This check shares one piece of logic with the incremental checkers: deciding whether so many controllers have lost
+//! their disks that a loss of metadata is not a violation.
 
 use super::{
     Checks, Finding, committed_metadata, one_quorum_leader, quorum_high_watermark, quorum_seen, unfenced_isr,
@@ -90,7 +91,7 @@ impl Quorum {
             return self.fenced_in_isr.clone();
         };
         // If all controllers have just restarted, none has read all committed metadata yet, so keep the last result.
-        let agreed = nodes.agreed.as_ref().expect("there is a quorum");
+        let agreed = nodes.agreed.as_ref().expect("the cluster has a metadata quorum");
         if newest.committed_to() < agreed.committed_to() {
             return self.fenced_in_isr.clone();
         }

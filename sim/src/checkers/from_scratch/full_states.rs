@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct States {
     before: BTreeMap<TopicPartition, PartitionState>,
-    /// The replicas that a reassignment adds, and those that a cancelled one added and that are still in the ISR.
+    /// For each partition, the replicas that a reassignment is adding. Replicas that a cancelled reassignment added are
+    /// included while they are still in the ISR.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
 }
 
@@ -27,7 +28,8 @@ impl States {
         let agreed = nodes.control_plane();
         let mut broken = BTreeSet::new();
         for partition in agreed.partitions() {
-            let (now, _) = agreed.partition_state(partition).expect("the partition is listed");
+            let (now, _) =
+                agreed.partition_state(partition).expect("the controller has a state for the partition");
             if violates_isr_subset(partition, now, self.added.entry(partition).or_default(), nodes) {
                 let told = checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
                 assert!(told || !checks.in_force(SUBSET), "{SUBSET} is violated for {partition}: {now:?}");
@@ -60,7 +62,7 @@ impl States {
             let agree = if property == SUBSET { found.is_subset(&again) } else { found == again };
             assert!(
                 agree,
-                "{property} at {:?}: the checker found {found:?}, the recomputation {again:?}",
+                "{property} at {:?}: the incremental checker found {found:?}, but the from-scratch check found {again:?}",
                 nodes.now
             );
         }

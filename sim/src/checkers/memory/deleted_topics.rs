@@ -16,8 +16,8 @@ pub(in crate::checkers) struct DeletedTopics {
     partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
 }
 
-/// The batches that any replica of a deleted partition had. If a topic name was deleted several times, all are
-/// included.
+/// The batches that any replica of a deleted partition had. If topics with the same name were deleted several times,
+/// the batches of all those topics are included.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DeletedPartition {
     /// The base offset and CRC of every batch.

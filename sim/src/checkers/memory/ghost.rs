@@ -61,7 +61,7 @@ pub struct Seen {
     pub flushed: Offset,
     /// Whether the replica's machine has lost power since the replica was last observed.
     pub lost_power: bool,
-    /// The length of the prefix of the committed log that the replica is known to have, in batches.
+    /// The number of committed batches, counted from the first, that the replica is known to have.
     pub complete: usize,
 }
 
@@ -148,7 +148,8 @@ pub struct StateSeen {
 pub struct StateChange {
     /// The partition whose state changed.
     pub partition: TopicPartition,
-    /// Whether a controller made the change, which is recognized by a new leader epoch.
+    /// Whether a controller, rather than the leader, changed the partition's state. Only a controller raises the leader
+    /// epoch.
     pub by_controller: bool,
     /// The epoch of the last controller that changed the partition's state.
     pub controller_epoch: ControllerEpoch,
@@ -169,9 +170,9 @@ pub struct CommittedLog {
     pub by_crc: SharedIndex,
     /// The committed batches that were lost, each with the reason why the settings allow the loss, if they do.
     pub lost: SharedList<(Committed, Option<Declared>)>,
-    /// The number of times that committed batches were lost, which rewrites the committed log.
+    /// How often the partition has lost committed batches. Each loss changes the checkers' list of committed batches.
     pub rewrites: u32,
-    /// The lowest offset at which the committed log was ever rewritten.
+    /// The lowest offset at which the partition has ever lost a committed batch.
     pub rewritten_from: Offset,
     /// The last observed state of each replica, sorted by node.
     pub replicas: Vec<Seen>,
@@ -181,10 +182,11 @@ pub struct CommittedLog {
     pub state: Option<StateSeen>,
     /// The leader epoch of the last unclean election, if there was one.
     pub unclean: Option<LeaderEpoch>,
-    /// Whether an uncleanly elected leader has yet to take over. When it does, the checkers' committed log is changed
-    /// to match that leader's log.
+    /// Whether an unclean election has happened and the elected broker has not yet become leader. Once it is leader,
+    /// the checkers replace their list of committed batches with its log.
     pub unclean_pending: bool,
-    /// The nodes that have lost power or data, and have not since been in the ISR with all committed records.
+    /// The nodes that have lost power or data and have not recovered yet. A node has recovered once it is in the ISR
+    /// with all committed records.
     pub lossy: BTreeSet<NodeId>,
     /// The nodes whose disk was damaged, so that batches listed in their logs may be unreadable.
     pub damaged: BTreeSet<NodeId>,
@@ -195,15 +197,15 @@ pub struct CommittedLog {
     pub lowest_minimum: usize,
     /// Every batch that was ever in a replica's log, with its predecessor, sorted by offset and then epoch.
     pub links: SharedList<Link>,
-    /// The offsets that were reused within one leader epoch, after a replica was deleted, or after a power loss that
-    /// the settings do not protect against.
+    /// The offsets that were assigned to a second record within the same leader epoch. That can happen after a replica
+    /// was deleted, or after a power loss that the settings do not protect against.
     pub given_anew: Vec<(Offset, LeaderEpoch)>,
     /// The node that appended as leader in each leader epoch.
     pub appenders: Vec<(LeaderEpoch, NodeId)>,
     /// The batches that consumers have read, sorted by offset. Of overlapping batches, only the latest read is kept.
     pub reads: SharedList<Read>,
-    /// The producer, `SendId` and offset of acknowledged records, sorted by id. Only for producers that guarantee
-    /// order.
+    /// The producer, `SendId` and offset of each acknowledged record, sorted by `SendId`. Includes only producers whose
+    /// settings guarantee the order of records.
     pub sent: SharedList<(NodeId, SendId, Offset)>,
     /// An operator has requested the deletion of the records below this offset.
     pub ordered: Offset,
@@ -219,13 +221,13 @@ pub struct CommittedLog {
     pub weakly_matched: Agreements,
     /// The replicas that were deleted after leaving the assignment or the ISR, each with the leader epoch at that time.
     pub has_left: Vec<(NodeId, LeaderEpoch)>,
-    /// For each broker, the last leader epoch in which it was not an assigned replica of this partition, or was being
+    /// For each broker, the latest leader epoch in which it was not an assigned replica of this partition, or was being
     /// removed.
     pub out: Vec<(BrokerId, LeaderEpoch)>,
     /// The replica that a stale StopReplica request has just deleted, until the `stopped-in-turn` checker reports it.
     pub untimely: Option<Untimely>,
-    /// For each ISR member, an earlier log end offset of its leader that it must reach within
-    /// `replica.lag.time.max.ms`, for the `isr-shrinks` check.
+    /// For each ISR member, the offset that it must reach within `replica.lag.time.max.ms` to stay in the ISR. That
+    /// offset is an earlier log end offset of the leader. Used by the `isr-shrinks` check.
     pub behind: Vec<Behind>,
 }
 
@@ -309,8 +311,8 @@ impl CommittedLog {
         })
     }
 
-    /// Returns the current leader and the first running ISR member that follows it in its epoch and for which
-    /// `is_behind(member, leader)` is true.
+    /// Returns the current leader and a follower that lags behind it. The follower is the first running ISR member in
+    /// the leader's epoch for which `is_behind(member, leader)` is true.
     pub fn follower_behind(&self, is_behind: impl Fn(&Seen, &Seen) -> bool) -> Option<(&Seen, &Seen)> {
         let leader = &self.replicas[self.current_leader()?];
         let behind = self.replicas.iter().find(|seen| {
@@ -329,8 +331,8 @@ impl CommittedLog {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
-    /// Returns whether a reassignment has removed a replica, or is removing it and only has to take it out of the ISR.
-    /// The leader may not know the new ISR yet.
+    /// Returns whether a reassignment has removed a replica, or will have once the replica is taken out of the ISR. The
+    /// leader may not know the new ISR yet.
     #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| {
@@ -339,15 +341,15 @@ impl CommittedLog {
         })
     }
 
-    /// Returns whether a replica was deleted since `leader` was elected. If it exists again, it started with an empty
-    /// log.
+    /// Returns whether a replica was deleted after `leader` was elected. If the replica has been created again, it
+    /// started with an empty log.
     #[inline]
     pub fn has_left_since(&self, seen: &Seen, leader: &Seen) -> bool {
         self.has_left.iter().any(|(node, epoch)| *node == seen.node && leader.leader_epoch <= *epoch)
     }
 
-    /// Returns whether a batch was written by a leader that an unclean election deposed, and never entered the
-    /// committed log, even if it was acknowledged.
+    /// Returns whether a batch was written by a leader that an unclean election had deposed. Such a batch never counts
+    /// as committed, even if it was acknowledged.
     pub fn is_of_a_deposed_leader(&self, batch: &BatchInfo) -> bool {
         self.unclean.is_some_and(|unclean| batch.epoch < unclean)
             && self.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
@@ -403,8 +405,8 @@ impl CommittedLog {
         self.drops.iter().rev().find(|drop| drop.batch == *batch)
     }
 
-    /// Returns the index of the first committed batch that a replica lacks. Resumes at, and updates,
-    /// [`Seen::complete`].
+    /// Returns the index of the first committed batch that a replica lacks. The search starts after the batches that
+    /// the replica is already known to have ([`Seen::complete`]), and updates that count.
     pub fn first_missing(&mut self, index: usize) -> Option<usize> {
         let CommittedLog { committed, replicas, deleted, .. } = self;
         let seen = &mut replicas[index];
@@ -496,8 +498,9 @@ impl CommittedLog {
         self.excuse_of(batch, self.minimum_of(batch))
     }
 
-    /// Returns whether enough machines have lost power, either now or when this batch was lost, that its loss is not a
-    /// violation. The later recovery of the machines does not change the result.
+    /// Returns whether the loss of this batch is excused because at least `min.insync.replicas` machines lost power.
+    /// Both the machines that are affected now and those that were affected when the batch was lost are considered, so
+    /// a later recovery does not change the result.
     pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
         self.excuse(batch) == Some(Declared::PowerLoss)
             || self
@@ -506,8 +509,8 @@ impl CommittedLog {
                 .any(|(old, declared)| old.batch == *batch && *declared == Some(Declared::PowerLoss))
     }
 
-    /// Returns whether a node's replica was deleted in this leader epoch or later, after it left the assignment or the
-    /// ISR.
+    /// Returns whether a node's replica left the assignment or the ISR and was then deleted, in leader epoch `epoch` or
+    /// a later one.
     pub fn was_deleted(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.has_left.iter().any(|(left, when)| *left == node && *when >= epoch)
     }
@@ -597,7 +600,7 @@ impl CommittedLog {
 }
 
 impl CommittedLog {
-    /// Returns the length of the prefix of the committed log that a replica has, in batches.
+    /// Returns how many of the committed batches, counted from the first, a replica has.
     pub(in crate::checkers) fn common_prefix(&self, index: usize) -> usize {
         let seen = &self.replicas[index];
         let held = |old: &&Committed| {
@@ -620,7 +623,7 @@ impl CommittedLog {
         healed && self.lossy.remove(&node)
     }
 
-    /// Records which of these brokers are not among the `replicas`, or are being removed, in the current leader epoch.
+    /// Records the current leader epoch for each of these brokers that is not an assigned replica, or is being removed.
     ///
     /// The target of a reassignment counts only while the controller has it among the replicas:
     /// `/admin/reassign_partitions` still names the target of a cancelled reassignment while its replicas are deleted.
@@ -647,8 +650,9 @@ impl CommittedLog {
         if let Some(index) = self.replicas.iter().position(|seen| seen.node == node) {
             let seen = self.replicas.remove(index);
             if self.deletion == Deletion::Begun {
-                // Treat all records as deleted, because a new controller can create the replica again, empty and in the
-                // ISR, before it resumes the topic's deletion.
+                // Treat all records of the partition as deleted, so that they are not reported as lost. A new
+                // controller can create the replica again, empty and in the ISR, before it resumes the topic's
+                // deletion.
                 self.deleted = self.deleted.max(self.committed_end()).max(seen.end);
             }
             let out = self.out.iter().find(|(broker, _)| *broker == seen.broker).map(|(_, epoch)| *epoch);

@@ -35,8 +35,9 @@ pub(in crate::checkers) struct GroupSeen {
     pub owners_from: Offset,
     /// The version of the group's assignment from which `owners` was computed.
     assignment_version: Option<AssignmentVersion>,
-    /// The group coordinator, and its number of changes to committed offsets, when `committed` was last updated. Used
-    /// to skip unchanged groups. The next field does this for `stored`.
+    /// Identifies the coordinator state from which `committed` was last updated: the group coordinator, and its count
+    /// of changes to committed offsets. If both are unchanged, the update is skipped. The next field does this for
+    /// `stored`.
     committed_version: Option<(Coordinator, u64)>,
     stored_version: Option<(Coordinator, u64)>,
 }
@@ -58,8 +59,8 @@ impl Owner {
     }
 }
 
-/// Identifies a group's assignment, which cannot change unless one of these values does: the coordinator, the
-/// generation, the group's state, the time of the last state change, and the coordinator's count of assignment changes.
+/// The values that are compared to detect that a group's assignment may have changed: the coordinator, the generation,
+/// the group's state, the time of the last state change, and the coordinator's count of assignment changes.
 type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 
 /// A committed offset, and the offset of its commit record in `__consumer_offsets`.

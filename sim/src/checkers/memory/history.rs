@@ -30,7 +30,7 @@ pub struct Change {
     pub index: usize,
     /// The number of batches that are unchanged since the last observation. The batches from this index on are new.
     pub kept: usize,
-    /// Whether the replica dropped batches, or its process has restarted.
+    /// Whether the replica's log has lost or truncated batches, or its broker has restarted.
     pub cut: bool,
     /// Whether the replica's role or leader epoch changed.
     pub role_changed: bool,
@@ -48,8 +48,8 @@ pub struct Change {
     pub lost_over_restart: Option<BatchInfo>,
     /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
-    /// The length of the partition's list of committed batches before this change. This replica's high watermark
-    /// committed the batches from this index on.
+    /// The number of batches that were committed in the partition before this change. Any later committed batches were
+    /// committed by this change of the replica's high watermark.
     pub committed_from: usize,
 }
 
@@ -109,7 +109,8 @@ impl History {
         self.to_delete.entry(topic).or_default();
     }
 
-    /// Returns whether a topic is marked for deletion, or is gone and not created again, at an operator's request.
+    /// Returns whether an operator has requested a topic's deletion, and the topic is either still marked for deletion
+    /// or is gone and has not been created again.
     pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
         let agreed = nodes.control_plane();
         self.to_delete.contains_key(&topic)

@@ -33,8 +33,8 @@ pub fn duplicate<'a>(batches: &'a Log, batch: &BatchInfo) -> Option<&'a BatchInf
     batches.iter().rev().find(same)
 }
 
-/// Returns whether the log `other` has exactly the batches that the log `one` has in `[from, limit)`. This is the fast
-/// path of a log comparison, and it nearly always returns true.
+/// Returns whether two logs have exactly the same batches in the offset range `[from, limit)`. This is the fast path of
+/// a log comparison, and it nearly always returns true.
 pub fn goes_on_alike(one: &Log, other: &Log, from: Offset, limit: Offset) -> bool {
     let after = |log: &Log| log.partition_point(|batch| batch.last_offset < from);
     let (mut mine, mut theirs) = (after(one), after(other));

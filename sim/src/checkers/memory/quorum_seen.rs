@@ -79,8 +79,8 @@ impl QuorumSeen {
         Some(Leading { node, epoch, begins, is_newest: epoch >= self.epoch, high_watermark, start, batches })
     }
 
-    /// Stores a quorum leader's log and high watermark as the committed metadata, even if they contradict earlier
-    /// leaders.
+    /// Takes the records below a quorum leader's high watermark as the committed metadata, even if earlier leaders
+    /// committed different records.
     pub fn record(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {

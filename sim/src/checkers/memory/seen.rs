@@ -5,8 +5,8 @@ use kafka::broker::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 
-/// Saves memory by sharing equal chunks between the log of the replica at `index` and the other replicas' logs. The
-/// first `kept` batches are unchanged.
+/// Saves memory by letting the checkers' copy of one replica's log (at `index`) share identical chunks with the copies
+/// of the other replicas' logs. The first `kept` batches have not changed since the last call.
 pub(in crate::checkers) fn share_log(replicas: &mut [Seen], index: usize, kept: usize) {
     let (before, rest) = replicas.split_at_mut(index);
     let Some((seen, after)) = rest.split_first_mut() else { return };

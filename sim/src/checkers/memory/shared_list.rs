@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
-/// The number of elements in a full chunk of a `SharedList`, and the maximum in its last chunk. With the reference
-/// counts of its `Arc`, a chunk of 64 would just exceed an allocator size class and use up to a quarter more memory.
+/// The number of elements in a full chunk of a `SharedList`, and the maximum in its last chunk. It is 63 rather than 64
+/// to save memory: 64 elements plus the `Arc`'s reference counts would just exceed an allocator size class, which
+/// wastes up to a quarter.
 const CHUNK: usize = 63;
 
 /// A copy-on-write list that is cheap to clone, and to grow and shrink at its end.

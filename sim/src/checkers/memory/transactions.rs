@@ -63,8 +63,8 @@ pub struct Transaction {
     pub was_struck: bool,
     begun: Moment,
     ended: Option<Moment>,
-    /// The index of the producer's previous transaction, to which this one's records belong if `beginTransaction()`
-    /// threw.
+    /// The index of the producer's previous transaction. If `beginTransaction()` threw for this transaction, the
+    /// records that were sent afterwards belong to that previous transaction.
     before: Option<usize>,
     state: Begun,
     /// Whether the application has ended, or its abort of the transaction failed.
@@ -85,11 +85,11 @@ impl Transaction {
     /// Returns a clause for a report that says what the application knows about the transaction's outcome.
     pub fn told(&self) -> &'static str {
         match self.end {
-            End::Open => "its producer has not tried to commit the transaction",
-            End::Committing => "its transaction is being committed",
-            End::Committed => "its transaction is committed",
-            End::Aborted => "its transaction is aborted",
-            End::Unknown => "the outcome of its transaction is unknown",
+            End::Open => "the producer has not tried to commit the record's transaction",
+            End::Committing => "the record's transaction is still being committed",
+            End::Committed => "the record's transaction is committed",
+            End::Aborted => "the record's transaction is aborted",
+            End::Unknown => "the outcome of the record's transaction is unknown",
         }
     }
 }
@@ -136,13 +136,14 @@ pub struct Transactions {
     /// producer.
     sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
-    /// The input records of consume-transform-produce applications whose output record is optional, because the input
-    /// or output topic was deleted. Each is stored with the number of partition deletions so far, since a new topic can
-    /// have the same record at the same offset.
+    /// The input records for which a consume-transform-produce application need not have written an output record,
+    /// because the input or output topic was deleted. A new topic can have the same record at the same offset, so each
+    /// entry also stores the number of partition deletions so far.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that have been deleted.
     deletions: u64,
-    /// Deleted partitions, and when a partition with the same name was created; `Moment::MAX` if none was.
+    /// For each deleted partition, the logical time at which a partition with the same name was created, or
+    /// `Moment::MAX` if none was.
     recreated: Arc<BTreeMap<TopicPartition, Moment>>,
     /// The partitions whose most recently polled records came from a deleted topic.
     polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
@@ -290,8 +291,8 @@ impl Transactions {
             let before = effective_index(all, about);
             if before != about {
                 let (end, offsets) = (all[about].end, std::mem::take(&mut all[about].offsets));
-                // Calls made since `beginTransaction()` failed apply to the previous transaction, if that one is still
-                // open.
+                // `beginTransaction()` failed, so the producer calls that followed it apply to the previous
+                // transaction, if that transaction is still open.
                 if all[before].end == End::Open {
                     all[before].offsets.extend(offsets);
                     if end == End::Committing {
@@ -396,7 +397,7 @@ impl Transactions {
         }
     }
 
-    /// Returns whether a transaction started before the current partition with this name replaced a deleted one.
+    /// Returns whether a transaction started before this partition, which had been deleted, was created again.
     pub(in crate::checkers) fn began_before_recreation(
         &self,
         transaction: &Transaction,

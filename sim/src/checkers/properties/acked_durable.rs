@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "acked-durable",
     claim: "a record that was acknowledged with acks=all is never lost",
     broken: "an acknowledged record is lost",
-    also_called: "AckedDurable, Jepsen's lost-write",
+    also_called: "AckedDurable; Jepsen's `lost-write` anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
@@ -39,11 +39,11 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
         || ghost.committed_with(*offset).is_some()
         || ghost.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
         || ghost.deleted > *offset
-        // After an unclean election the checkers' committed log omits the record, but the acknowledgement is valid if
-        // the responding broker's own high watermark has passed it.
+        // After an unclean election the record may not count as committed for the checkers. The acknowledgement is
+        // still valid if the responding broker's own high watermark has passed the record.
         || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
-        // The acknowledgement is also valid if the responding broker has since been deposed, and has truncated the
-        // records that it appended as leader.
+        // The acknowledgement is also valid if the responding broker was deposed after it responded, and has truncated
+        // the records that it appended as leader.
         || ghost.replica_of(*broker).is_some_and(|seen| {
             ghost.cut_at(seen.node, *offset).any(|drop| ghost.is_of_a_deposed_leader(&drop.batch))
         })
@@ -56,8 +56,8 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     });
 }
 
-/// Checks an acknowledgement that has no offset. That is valid only with `acks=0`, and in two releases for a duplicate
-/// batch (the release-dependent rule `forgotten-batch`).
+/// Checks an acknowledgement that has no offset. That is valid with `acks=0`. In two releases it is also valid for a
+/// duplicate batch (the release-dependent rule `forgotten-batch`).
 fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,
@@ -112,7 +112,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);
         context.find(&INFO, ghost, batch.base_offset, || {
             let acked = format!("{name} ({place}), acked at {} ms with acks=all", at.millis());
-            vec![format!("{acked}: {who} has dropped its last copy due to {why}.")]
+            vec![format!("{acked}: {who} dropped the record's last copy due to {why}.")]
         });
     }
 }

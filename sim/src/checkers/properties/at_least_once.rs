@@ -42,8 +42,7 @@ pub(in crate::checkers) struct AtLeastOnce {
     pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
     /// The groups and partitions whose records were polled or processed since the last check of commits.
     touched: Arc<BTreeSet<Key>>,
-    /// The partitions whose topic was deleted and may be created again, and the highest position that each group has
-    /// polled in the new topic.
+    /// For each deleted partition, the highest position that each group has polled in a new topic with the same name.
     recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
 }
 
@@ -83,8 +82,8 @@ impl AtLeastOnce {
             } else if !held
                 .any(|(of, held)| *of == key && held.start < records.end && records.start < held.end)
             {
-                // The records that the application has processed came from the deleted topic, so they do not count for
-                // the new one.
+                // The processed records came from a deleted topic, so they do not count as processed in the new topic
+                // with the same name.
                 return;
             }
         }
@@ -147,8 +146,8 @@ impl AtLeastOnce {
         }
     }
 
-    /// Checks that no group has committed past an unprocessed record, in the partitions in which a group has committed,
-    /// polled or processed records since the last call.
+    /// Checks that no group has committed an offset beyond an unprocessed record. Only partitions in which a group has
+    /// committed, polled or processed records since the last call are checked.
     pub(in crate::checkers) fn on_commits(
         &mut self,
         groups: &GroupsSeen,
@@ -169,8 +168,8 @@ impl AtLeastOnce {
         behind.iter().for_each(|key| self.check(key, groups, history, context));
     }
 
-    /// Marks the records that a group member has skipped with a seek as processed, if it has not polled from its new
-    /// position yet. The member can commit that position before it polls.
+    /// Marks the records that a group member has skipped with a seek as processed, so that skipping them is not a
+    /// violation. This is needed before the member's next poll, because it can commit its new position first.
     fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
         for (node, partition) in self.pending_seeks.iter().filter(|(_, partition)| *partition == key.1) {
             let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
@@ -190,8 +189,8 @@ impl AtLeastOnce {
             return;
         };
         if let Some(polled_to) = self.recreated.get(partition) {
-            // Ignore an offset that was committed for the deleted topic: it is either removed by the coordinator, or
-            // beyond what the group has polled in the new topic.
+            // Ignore an offset that the group committed before the topic was deleted and created again. Such an offset
+            // has either been removed by the coordinator, or is beyond what the group has polled in the new topic.
             let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
             if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
                 return;
@@ -212,7 +211,7 @@ impl AtLeastOnce {
                 _ => format!("offsets {start} to {}", end - 1),
             };
             let line = format!(
-                "group {group} has committed {partition} at {committed}, but no member has \
+                "group {group} has committed offset {committed} of {partition}, but no member has \
                      processed {which}, and none will."
             );
             context.find(&INFO, ghost, Offset(start), || vec![line]);

@@ -83,7 +83,7 @@ impl BoundedPollRate {
                      receiving anything."
                 ),
                 format!(
-                    "Its thread is RUNNABLE in KafkaConsumer.poll, which the application has called \
+                    "The consumer's thread is RUNNABLE in KafkaConsumer.poll, which the application has called \
                          {polls} times in total."
                 ),
             ]

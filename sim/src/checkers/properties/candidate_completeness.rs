@@ -61,7 +61,7 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
         let promise = |one: &Committed| context.ledger.promise(ghost, one, context.nodes);
         let mut promised = named.iter().map(promise).collect::<Vec<_>>().join("; ");
         if all.len() > MOST_NAMED {
-            promised += "; and more";
+            promised += "; and more records";
         }
         // Group the missing records by how this replica lost them.
         let mut fates: Vec<(Option<String>, Vec<String>)> = Vec::new();

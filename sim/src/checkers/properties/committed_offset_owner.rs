@@ -55,7 +55,7 @@ pub(in crate::checkers) fn on_delivery(
         let Some(ghost) = history.get(*partition) else { continue };
         let (who, generation) = (nodes.name(node), seen.generation);
         let line = format!(
-            "{who} has committed {partition} at {offset}, but does not own it in generation {generation} of group {}.",
+            "{who} committed offset {offset} of {partition}, but does not own the partition in generation {generation} of group {}.",
             group.name
         );
         context.find(&INFO, ghost, *offset, || vec![line]);

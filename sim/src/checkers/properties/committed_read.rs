@@ -27,7 +27,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "committed-read",
     claim: "a consumer with isolation.level=read_committed gets no record of a transaction that was aborted or is still open",
     broken: "a read_committed consumer receives a record that was never committed",
-    also_called: "Jepsen's G1a (aborted read) and G1b (intermediate read)",
+    also_called: "Jepsen's `G1a` (aborted read) and `G1b` (intermediate read) anomalies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",

@@ -19,13 +19,13 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     claim: "at the end of the run, every group with members has advanced its committed offset within the \
          last 30 seconds in each partition where it lags",
     broken: "a consumer group keeps running but makes no progress",
-    also_called: "Progress of groups",
+    also_called: "Liveness: consumer groups make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
     excused: "does not apply to: processing that takes longer than 30 seconds; partitions without a \
          leader; a group without a coordinator or without a running application; a member that has \
-         processed all records of its partition; a `transform` whose output topic is deleted",
+         processed all records of its partition; a consume-transform-produce application whose output topic is deleted",
 };
 
 /// How long a group may lag in a partition without committing a new offset before `consumer-progress` is violated.
@@ -58,8 +58,9 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
             if context.at < waits_since.max(since) + MAX_STALL {
                 continue;
             }
-            // The owner may have processed records without committing them. Since 2.3 a position is not committed while
-            // it is being validated (KIP-320), and the next commit follows only after the next record.
+            // The partition's owner may have processed all records without committing the offset, which is not a
+            // violation. From 2.3 on, a position is not committed while it is being validated (KIP-320), and the next
+            // commit follows only after the next record.
             if members.iter().any(|(node, member)| has_processed_all(*node, member, ghost, context.nodes)) {
                 continue;
             }

@@ -16,12 +16,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "consumers-arrive",
     claim: "at the end of the run every running consumer has read all its partitions up to the high watermark",
     broken: "a consumer never reaches the high watermark",
-    also_called: "Progress of reads",
+    also_called: "Liveness: consumers make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
     excused: "does not apply to: partitions without a leader; a consumer that knows no running broker, \
-         whose group has no coordinator, or whose application has ended; a `transform` whose output \
+         whose group has no coordinator, or whose application has ended; a consume-transform-produce application whose output \
          topic is deleted",
 };
 

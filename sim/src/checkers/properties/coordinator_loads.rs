@@ -43,10 +43,13 @@ pub(in crate::checkers) fn on_mark(
             }
             let (who, offset) = (context.nodes.name(node), stored.offset);
             let line = format!(
-                "{who} has become the coordinator of group {name}, but does not know that {of} was \
-                     committed at {offset}."
+                "{who} has become the coordinator of group {name}, but does not know that the group has \
+                     committed offset {offset} of {of}."
             );
-            let told = format!("The commit is in its log, at offset {} of {partition}.", stored.appended_at);
+            let told = format!(
+                "The commit is in the coordinator's log, at offset {} of {partition}.",
+                stored.appended_at
+            );
             context.find(&INFO, ghost, stored.appended_at, || vec![line, told]);
         }
     }

@@ -25,10 +25,10 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::definite_error as usize,
     name: "definite-error",
-    claim: "if a send fails with an error that guarantees that the record was not written, the record \
+    claim: "if send() fails with an error that guarantees that the record was not written, the record \
          never becomes visible",
-    broken: "a record becomes visible although its send definitely failed",
-    also_called: "NegAck, Jepsen's G1a",
+    broken: "a record becomes visible although send() failed with an error that guarantees that it was not written",
+    also_called: "NegAck; Jepsen's `G1a` (aborted read) anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
@@ -61,7 +61,7 @@ impl DefiniteError {
                 for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
                     if let Some(name) = is_refused(batch, *partition, refused, context.ledger) {
                         let reader = context.nodes.name(node).to_owned();
-                        let how = format!("{reader} has read it");
+                        let how = format!("{reader} has read the record");
                         report(&name.text(), batch.header.base_offset, &how, ghost, context);
                     }
                 }
@@ -71,7 +71,8 @@ impl DefiniteError {
     }
 }
 
-/// Returns the name of a record in the batch whose send definitely failed and was not repeated by the application.
+/// Returns the name of a record in the batch that must not be visible: its `send()` failed with an error that
+/// guarantees that nothing was written, and the application did not send it again.
 pub(in crate::checkers) fn is_refused(
     batch: &RecordBatch,
     partition: TopicPartition,
@@ -87,7 +88,8 @@ pub(in crate::checkers) fn is_refused(
     (!acked && ledger.times_sent(partition.topic, name) == 1).then(|| name.clone())
 }
 
-/// Checks at the end of the run that no leader has committed a record whose `send()` definitely failed.
+/// Checks at the end of the run that no leader has committed a record whose `send()` failed with an error that
+/// guarantees that nothing was written.
 pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
@@ -97,7 +99,7 @@ pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mu
             batch.last_offset < leader.high_watermark && leader.batches.iter().any(|held| *held == batch)
         });
         if visible && !context.ledger.is_sent_alike(send.id) {
-            report(&record.name, batch.base_offset, "it is committed in the leader's log", ghost, context);
+            report(&record.name, batch.base_offset, "the leader has committed the record", ghost, context);
         }
     }
 }
@@ -106,7 +108,7 @@ fn report(name: &str, offset: Offset, how: &str, ghost: &CommittedLog, context: 
     let partition = ghost.partition;
     context.find(&INFO, ghost, offset, || {
         vec![
-            format!("The send of {name} failed with an error that guarantees that it was not written."),
+            format!("send() of {name} failed with an error that guarantees that the record was not written."),
             format!("The record is at offset {offset} of {partition}: {how}."),
         ]
     });

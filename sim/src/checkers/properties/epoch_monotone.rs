@@ -64,7 +64,10 @@ fn missing_leader_epoch(
     lacks.then(|| {
         (
             view.log.end_offset(),
-            format!("it leads in epoch {}, but its epoch cache ends with {newest}", view.leader_epoch),
+            format!(
+                "the broker leads in epoch {}, but its epoch cache ends with {newest}",
+                view.leader_epoch
+            ),
         )
     })
 }
@@ -81,7 +84,7 @@ pub(in crate::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -> Option<(O
     let entry = view.log.epochs().last().filter(|entry| entry.start >= end)?;
     Some((
         entry.start,
-        format!("its log was truncated to {end}, but its epoch cache still has epoch {}", entry.epoch),
+        format!("the log was truncated to offset {end}, but the epoch cache still has epoch {}", entry.epoch),
     ))
 }
 
@@ -113,7 +116,7 @@ fn along_the_log(batches: &[BatchInfo]) -> Option<(Offset, String)> {
     let (one, two) = (pair[0], pair[1]);
     Some((
         two.base_offset,
-        format!("epoch {} at offset {} after epoch {}", two.epoch, two.base_offset, one.epoch),
+        format!("leader epoch {} at offset {} follows epoch {}", two.epoch, two.base_offset, one.epoch),
     ))
 }
 

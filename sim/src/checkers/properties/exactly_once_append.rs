@@ -20,10 +20,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "exactly-once-append",
     claim: "each batch of a producer is committed at most once, even if it is retried",
     broken: "a batch is committed twice",
-    also_called: "ExactlyOnceAppend, Jepsen's duplicate",
+    also_called: "ExactlyOnceAppend; Jepsen's `duplicate` anomaly",
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
-    source: "KIP-98, by default from 3.0.1 on",
+    source: "KIP-98; idempotence is enabled by default from 3.0.1 on",
     excused: "does not apply to a producer that retries without idempotence (unless the scenario enables \
          this property)",
 };
@@ -57,8 +57,8 @@ fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 
-/// Returns the offsets of the original and the duplicate like `problem` does, for a batch that an idempotent producer
-/// has not completed. Also matches the CRCs that the batch had before it got new sequence numbers.
+/// Returns the offsets of the original and the duplicate, if a batch that an idempotent producer is still retrying was
+/// committed twice. The producer may have given the batch new sequence numbers, so its earlier CRCs are matched too.
 fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {

@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::exactly_one_result as usize,
     name: "exactly-one-result",
-    claim: "a `transform` commits at most one result for each input record, and never commits an input's \
+    claim: "a consume-transform-produce application commits at most one result for each input record, and never commits an input's \
          offset without its result",
     broken: "an input record has two committed results, or none",
-    also_called: "Exactly-once semantics, Jepsen's duplicate and lost-write",
+    also_called: "Exactly-once semantics; Jepsen's `duplicate` and `lost-write` anomalies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
@@ -55,7 +55,7 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
             (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
         {
             let line = format!(
-                "{value}, the result of offset {offset} of {partition}, is committed again at offset {again} of {of}."
+                "{value}, the output record for offset {offset} of {partition}, is committed again at offset {again} of {of}."
             );
             context.find_in(&INFO, *of, *again, || vec![line]);
         } else if let Some(Input { group, partition, offset }) =

@@ -13,9 +13,9 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::fenced_producer as usize,
     name: "fenced-producer",
-    claim: "once another producer has taken over a transactional.id, no new send of the previous owner is acknowledged",
+    claim: "once another producer has taken over a transactional.id, no new send() call of the previous owner is acknowledged",
     broken: "a producer keeps writing after another producer has taken over its transactional.id",
-    also_called: "Fencing of zombies",
+    also_called: "Fencing of zombie producers",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
@@ -30,7 +30,7 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     let (producer, successor) = (context.nodes.name(entry.producer), context.nodes.name(successor));
     let line = format!(
         "{producer} sent {} to {partition} after {successor} took over its transactional.id, and \
-             the send was acknowledged.",
+             the record was acknowledged.",
         entry.name()
     );
     context.find(&INFO, ghost, base_offset.unwrap_or(Offset::NONE), || vec![line]);

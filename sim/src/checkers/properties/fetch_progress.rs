@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "fetch-progress",
     claim: "at the end of the run no running consumer has fetched the same readable offset three times without success",
     broken: "a consumer fetches the same offset forever",
-    also_called: "Progress of fetches",
+    also_called: "Liveness: fetches make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",

@@ -19,10 +19,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "",
     excused: "does not apply to: a group whose members change in the last 15 seconds; a group without a \
-         coordinator; a `transform` whose output topic is deleted",
+         coordinator; a consume-transform-produce application whose output topic is deleted",
 };
 
-/// How long a group's last generation must have lasted at the end of the run for the group to count as stable.
+/// How long a consumer group must have gone without a rebalance at the end of the run to count as stable.
 const MIN_STABLE_TIME: Micros = Micros(15_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {

@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "no exceptions within one leader epoch",
+    excused: "there are no exceptions: this property must always hold within one leader epoch",
 };
 
 #[inline]

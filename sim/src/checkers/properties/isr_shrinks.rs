@@ -24,7 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
-    source: "KIP-497; before that, the leader blocks on ZooKeeper during its lag check",
+    source: "KIP-497; in earlier releases the leader blocks on ZooKeeper while it shrinks the ISR",
     excused: "not checked while another change of the ISR is pending, or for a leader whose wall clock was \
          changed",
 };
@@ -81,8 +81,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// Returns the time within which a lag check must find a lagging follower: the maximum lag, one more check interval,
-/// and a margin for rounding to milliseconds.
+/// Returns the time within which a leader must detect a lagging follower: `replica.lag.time.max.ms`, plus one interval
+/// between the leader's lag checks, plus a margin for rounding to milliseconds.
 pub(in crate::checkers) fn allowed(most: Micros) -> Micros {
     Micros(most.0 + most.0 / 2 + 2_000)
 }

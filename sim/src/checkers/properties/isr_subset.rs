@@ -43,7 +43,8 @@ pub(in crate::checkers) fn problem(
     added: &[BrokerId],
 ) -> Option<(BrokerId, &'static str)> {
     let StateSeen { leader, isr, assigned, .. } = state;
-    // A topic that is being deleted loses its assignment before its partition states.
+    // While a topic is being deleted, its replica assignment is removed before its partition states, so an empty
+    // assignment is not a violation.
     let unassigned = isr
         .iter()
         .find(|member| !assigned.is_empty() && !assigned.contains(member) && !added.contains(member));

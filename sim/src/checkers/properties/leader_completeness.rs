@@ -47,10 +47,12 @@ fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> 
         let promise = context.ledger.promise(ghost, lost, context.nodes);
         let how =
             match ghost.drops.iter().rev().find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
-                Some(drop) => format!("it dropped the record at {} ms due to {}", drop.at.millis(), drop.why),
-                None => "it never had the record".to_owned(),
+                Some(drop) => {
+                    format!("the leader dropped the record at {} ms due to {}", drop.at.millis(), drop.why)
+                }
+                None => "the leader never had the record".to_owned(),
             };
-        let line = format!("{promise}: {name} leads epoch {} without it; {how}.", seen.leader_epoch);
+        let line = format!("{promise}: {name} leads epoch {} without the record; {how}.", seen.leader_epoch);
         context.find(&INFO, ghost, lost.batch.base_offset, || vec![line]);
     }
     gone

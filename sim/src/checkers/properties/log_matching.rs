@@ -18,8 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          allow (unclean leader election, power loss)",
 };
 
-/// Compares the replicas' logs again when the partition's state changes after a data loss that the settings allow,
-/// because the ISR then determines which replicas are compared.
+/// Compares the replicas' logs again after the partition's state has changed. This is needed after a data loss that the
+/// settings allow, because only ISR members are compared from then on.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if ghost.has_declared_loss() {
         (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));

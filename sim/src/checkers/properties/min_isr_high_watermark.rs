@@ -31,7 +31,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, before, || {
             vec![format!(
-                "{}: {name} moved its high watermark from {before} to {now} with {size} in the ISR; min.insync.replicas is {minimum}.",
+                "{}: {name} moved its high watermark from {before} to {now} with an ISR of size {size}; min.insync.replicas is {minimum}.",
                 ghost.partition
             )]
         });

@@ -39,7 +39,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     claim: "a consumer receives every committed record from its position on, unless it gets an error or a \
          position reset",
     broken: "a consumer skips a record without an error or a reset",
-    also_called: "NoSilentGap, Jepsen's poll-skip",
+    also_called: "NoSilentGap; Jepsen's `poll-skip` anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-320",
@@ -64,8 +64,9 @@ struct Reader {
     reads: SharedList<Read>,
     /// The half-open offset ranges that the consumer's position moved over without `poll` returning records.
     passed: Vec<(Offset, Offset)>,
-    /// How often the partition had lost committed batches ([`CommittedLog::rewrites`]), and the leader epoch, when the
-    /// consumer's reads were last compared with the committed batches.
+    /// Two values from the last comparison of the consumer's reads with the committed batches: how often the partition
+    /// had lost committed batches ([`CommittedLog::rewrites`]), and the leader epoch. The comparison is repeated when
+    /// either changes.
     compared: (u32, LeaderEpoch),
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -197,8 +198,9 @@ impl Reader {
         gap.filter(|gap| *gap >= ghost.deleted).or_else(|| self.skipped_of_new_history(from, batches, ghost))
     }
 
-    /// Returns the first committed batch below `from` that the consumer did not receive. Checks only if this poll
-    /// returned a committed batch, and the leader epoch has changed or records were lost since the last check.
+    /// Returns the first committed batch below offset `from` that the consumer did not receive. The search runs only if
+    /// this poll returned a committed batch. It also requires that, since the previous search, the leader epoch has
+    /// changed or records were lost.
     fn skipped_of_new_history(
         &mut self,
         from: Offset,

@@ -13,7 +13,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "offset-unique",
     claim: "every consumer that reads an offset of a partition receives the same record",
     broken: "two reads of the same offset return different records",
-    also_called: "OffsetUnique, Jepsen's inconsistent-offsets",
+    also_called: "OffsetUnique; Jepsen's `inconsistent-offsets` anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
@@ -21,8 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          records that an operator has deleted",
 };
 
-/// Checks a poll or an acknowledgement. Returns an offset at which an earlier read returned a different record, even if
-/// that is not a violation.
+/// Checks that a poll or an acknowledgement does not put a second record at a known offset. Returns an offset at which
+/// an earlier read returned a different record, even if that is not a violation.
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
@@ -67,7 +67,8 @@ fn acked_twice(
 ) {
     let Some(ghost) = history.get(partition) else { return };
     let Some(seen) = ghost.replica_of(broker) else { return };
-    // The response may be delayed, and the broker may have truncated the acknowledged batch since.
+    // The acknowledgement may have been delayed, and the broker may have truncated the acknowledged batch in the
+    // meantime.
     let since = context.ledger.get(send).map(|entry| entry.at);
     if since.is_some_and(|since| ghost.cut_as_leader(seen.node, offset, since).is_some()) {
         return;

@@ -76,7 +76,8 @@ impl OneMemberPerInstance {
         };
         let Some((other, _)) = wrong else { return };
         let Some(ghost) = super::groups_seen::offsets_partition(history, nodes, &group.name) else { return };
-        // The record of the latest member id may have been lost in an unclean election or a power loss.
+        // The record in `__consumer_offsets` that holds the latest member id may have been lost in an unclean election
+        // or a power loss.
         if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
             return;
         }
@@ -112,7 +113,8 @@ mod tests {
         for (counted, own, wrong) in [
             (Some("first"), "second", true),
             (Some("second"), "first", false),
-            // The third process has joined, but has not received its assignment yet.
+            // The third consumer process with this `group.instance.id` has joined, but has not received its assignment
+            // yet.
             (Some("third"), "second", false),
             (None, "second", false),
         ] {

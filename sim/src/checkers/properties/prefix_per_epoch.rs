@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "prefix-per-epoch",
     claim: "if two replicas have the same leader epoch at the same offset, their logs are equal up to that offset",
     broken: "two replicas have the same leader epoch at an offset, but their logs differ up to it",
-    also_called: "PrefixPerEpoch, Raft's LogMatching",
+    also_called: "PrefixPerEpoch; Raft's Log Matching property",
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
@@ -31,8 +31,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     for index in from..ghost.replicas[change.index].batches.len() {
         let batches = &ghost.replicas[change.index].batches;
         let link = link(batches, index, change.node);
-        // This search is fast, because nearly every batch is new at the leader, and among the last few known batches at
-        // a follower.
+        // This search of the known batches is fast, because it nearly always ends near the end of the list: a leader's
+        // batch is new, and a follower's batch is among the most recent.
         let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
         let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
         match known {
@@ -41,9 +41,9 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
             // An operator deleted the preceding batch. A replica that has not learned of the deletion may have a
             // different preceding batch.
             Some(known) if known.batch == link.batch && key(&link.batch).0 <= ghost.deleted => {}
-            // A leader that lost its log in a power loss leads the same epoch again and reuses the offsets. So does a
-            // broker whose replica was deleted and that then receives a delayed request to lead: it has no newer epoch
-            // to reject the request with.
+            // Offsets can be reused within one leader epoch in two cases. A leader that lost its log in a power loss
+            // may lead the same epoch again. A broker whose replica was deleted may accept a delayed request to lead,
+            // because it knows no newer epoch.
             Some(known)
                 if ghost.is_lost_to_power(&known.batch)
                     || ghost.was_deleted(known.node, known.batch.epoch) =>

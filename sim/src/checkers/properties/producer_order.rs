@@ -17,7 +17,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "producer-order",
     claim: "a partition stores the acknowledged records of one producer in the order in which they were sent",
     broken: "acknowledged records are stored in a different order than they were sent",
-    also_called: "PerProducerOrder, Jepsen's nonmonotonic-send",
+    also_called: "PerProducerOrder; Jepsen's `nonmonotonic-send` anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
@@ -50,7 +50,8 @@ pub(in crate::checkers) fn on_delivery(
     for (neighbour, is_earlier) in [(before, true), (after, false)] {
         let Some((_, other, at)) = neighbour else { continue };
         let in_order = if is_earlier { at < *offset } else { at > *offset };
-        // A record that a deposed leader acknowledged and then lost never shares a log with later records.
+        // If a deposed leader acknowledged a record and then lost it, no log has both that record and later ones, so
+        // their order is not checked.
         if in_order || !are_in_one_log(other, *send, ghost, context) {
             continue;
         }
@@ -70,9 +71,9 @@ pub(in crate::checkers) fn on_delivery(
 /// number.
 const PRUNE_EVERY: usize = 128;
 
-/// Removes the acknowledged records that the order check no longer needs from `CommittedLog::sent`. Any future
-/// acknowledgement is for a producer's oldest pending record or a later one, so of the records before that only the
-/// last is needed for comparison.
+/// Removes the acknowledged records that the `producer-order` check no longer needs from `CommittedLog::sent`. Future
+/// acknowledgements can only be for a producer's oldest pending record or later ones. Of the records before that
+/// pending record, only the last is kept for comparison.
 fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();

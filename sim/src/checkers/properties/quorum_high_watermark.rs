@@ -13,7 +13,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "quorum-high-watermark",
     claim: "the high watermark of the metadata quorum never decreases, even across a leader change",
     broken: "the high watermark of the metadata quorum decreases",
-    also_called: "MonotonicHighWatermark in Kafka's own simulation",
+    also_called: "MonotonicHighWatermark in Kafka's Raft simulation test",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",

@@ -41,8 +41,8 @@ pub(in crate::checkers) struct Reader {
     pub position: Offset,
     /// The base offset and CRC of the last batch that the consumer received.
     pub last: (Offset, u32),
-    /// Whether some leader has lacked the consumer's last batch or its position since the consumer received that batch,
-    /// which justifies a position reset.
+    /// Whether a reset of the consumer's position is justified. That is the case if, after the consumer read its last
+    /// batch, some leader lacked that batch or the position.
     pub has_cause: bool,
 }
 
@@ -132,7 +132,8 @@ impl ResetForCause {
             let name = context.nodes.name(node).to_owned();
             context.find(&INFO, ghost, from, || {
                 vec![format!(
-                    "{partition}: {name} loses its position {from}, although that position was valid on every leader."
+                    "{partition}: the position {from} of consumer {name} is reset, although it was \
+                         valid on every leader."
                 )]
             });
         }

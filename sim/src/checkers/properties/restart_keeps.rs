@@ -43,8 +43,8 @@ pub(in crate::checkers) fn safe_end(before: &Seen) -> Offset {
     if before.lost_power { before.flushed } else { before.end }
 }
 
-/// Returns the first batch dropped in a restart that should have survived: it ends at or after `start` and below
-/// `safe`.
+/// Returns the first batch that a log lost in a restart although it should have survived. A batch should survive if its
+/// last offset is at or above the log start offset (`start`) and below the offset `safe`.
 pub(in crate::checkers) fn first_lost(
     dropped: &[BatchInfo],
     safe: Offset,

@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "sends-are-answered",
     claim: "at the end of the run every send() call of a running producer is acknowledged or has failed",
     broken: "a producer's send() is never acknowledged and never fails",
-    also_called: "Progress of writes",
+    also_called: "Liveness: producers make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
@@ -67,7 +67,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         }
         let waits = Micros(context.at.0 - send.at.0).millis();
         let line = format!(
-            "the send of {} to {} by {} has no result after {waits} ms.",
+            "the record {} sent to {} by {} is neither acknowledged nor failed after {waits} ms.",
             send.name(),
             send.partition,
             nodes.name(send.producer)

@@ -20,10 +20,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "no exceptions within one leader epoch",
+    excused: "there are no exceptions: this property must always hold within one leader epoch",
 };
 
-/// The last stable offset of each leader, stored only while it is below the high watermark.
+/// Each leader's last stable offset (LSO). It is stored only while it is below the leader's high watermark.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct StableOffsetMonotone {
     held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,

@@ -44,7 +44,7 @@ pub(in crate::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut C
 }
 
 /// Returns whether a replica in leader epoch `own` should have rejected the StopReplica request that deleted it. `out`
-/// is the last leader epoch in which it was not an assigned replica, or was being removed.
+/// is the latest leader epoch in which it was not an assigned replica, or was being removed.
 pub(in crate::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
     own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
 }

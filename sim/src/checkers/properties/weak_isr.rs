@@ -65,7 +65,8 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
         return;
     }
     let differs = first_missing(&leads.batches, &follows.batches, from.max(ghost.deleted), limit);
-    // If the logs differ at an offset whose loss the settings currently allow, compare them again from there later.
+    // The logs may differ at an offset whose loss the settings currently allow. In that case, remember the offset so
+    // that the next comparison starts there.
     let upto = differs.filter(|offset| ghost.declared_at(*offset).is_some());
     ghost.weakly_matched.set(pair, upto.unwrap_or(limit));
     let Some(offset) = differs else { return };

@@ -27,7 +27,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     claim: "if an application is told that its transaction is committed, all its records and offsets are \
          committed; no offset of an aborted transaction is committed",
     broken: "part of a committed transaction is lost",
-    also_called: "Atomicity, Jepsen's lost-write and torn transaction",
+    also_called: "Atomicity; Jepsen's `lost-write` and torn transaction anomalies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
@@ -111,8 +111,8 @@ fn waits(group: &Group, partition: TopicPartition) -> bool {
     group.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
 }
 
-/// Returns the consumer offset that the last committed transaction sent, if no possible outcome of the transactions
-/// explains the group's stored offset.
+/// Checks a group's committed offset (`stored`) against the offsets that transactions have sent. If no possible outcome
+/// of those transactions explains it, returns the offset that the last committed transaction sent.
 pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {

@@ -97,7 +97,8 @@ fn a_definitely_failed_record_must_not_be_read() {
         (true, 1, "m", true),
         (false, 1, "m", false),
         (true, 1, "n", false),
-        // The application has sent the record again, and the consumer reads the second copy.
+        // The application has sent a failed record again and the consumer reads that second copy, which is not a
+        // violation.
         (true, 2, "m", false),
     ] {
         let mut small = Small::new(["a0", "a0", "a0"], 0, 1).commit("a0");

@@ -43,7 +43,7 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
 
 #[test]
 fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
-    let how = "broker-3 dropped it at 9 ms due to the deletion of the replica".to_owned();
+    let how = "broker-3 dropped the record at 9 ms due to the deletion of the replica".to_owned();
     for (ordered, fate) in [(true, Fate::TopicDeleted), (false, Fate::Lost { declared: None, how })] {
         let mut small = Small::new(["a0"; 3], 0, 1).commit("a0");
         small.send(1, "a");
@@ -80,8 +80,8 @@ fn an_allowed_loss_is_not_a_violation() {
 
 #[test]
 fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
-    // A record is committed with one value of min.insync.replicas, and lost with one machine's page cache after the
-    // value may have changed.
+    // A record is committed, `min.insync.replicas` may then change, and one machine loses the record in a power loss.
+    // The value at commit time decides whether the loss is a violation.
     for (then, now, broken) in [(1, 1, false), (2, 2, true), (1, 2, false), (2, 1, true)] {
         let small = || {
             let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
@@ -127,7 +127,7 @@ fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
 fn lost() -> Fate {
     Fate::Lost {
         declared: None,
-        how: "broker-3 dropped it at 0 ms due to rule truncation to-high-watermark".into(),
+        how: "broker-3 dropped the record at 0 ms due to rule truncation to-high-watermark".into(),
     }
 }
 

@@ -135,8 +135,8 @@ fn the_offsets_of_the_last_committed_transaction_must_be_stored() {
         small.calls(PRODUCER, sent(offset), true);
         small.calls(PRODUCER, last, works);
     }
-    // `beginTransaction()` fails and the previous transaction is already ending, so offset 50 belongs to no
-    // transaction.
+    // `beginTransaction()` fails and the previous transaction is already ending, so the consumer offset 50 that is sent
+    // next belongs to no transaction.
     small.calls(PRODUCER, TransactionCommand::Begin, false);
     small.calls(PRODUCER, sent(50), false);
     let key = ("g".into(), partition());
