@@ -22,7 +22,8 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The application's identifier for one `send()` of records to a producer. Unique within a simulated run.
+/// Identifies one `Produce` command, in which the application passes one or more records to a producer. Unique within a
+/// simulated run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SendId(pub u64);
 
@@ -137,7 +138,7 @@ pub enum Command {
     ExpireSession(NodeId),
     /// Producer: send these records, in one batch if they fit, to this partition.
     Produce {
-        /// The application's identifier for this `send()` call.
+        /// The identifier under which the producer reports the result for these records.
         send: SendId,
         /// The target partition. If its number is unknown, the producer chooses one based on the first record.
         partition: TopicPartition,
@@ -274,8 +275,8 @@ pub enum ClientError {
     Disconnected,
     /// `KafkaException`: the record names a partition that is not in the brokers' metadata.
     NoSuchPartition,
-    /// `KafkaException`: an earlier call or send failed with this error, so the producer accepts no further calls, or
-    /// only an abort.
+    /// `KafkaException`: an earlier operation of the producer failed with this error. The producer then rejects all
+    /// further calls, or all except `abortTransaction()`.
     Because(KafkaError),
     /// `IllegalStateException`: the call is not allowed in the current state of the producer's transaction.
     IllegalState,
@@ -328,7 +329,8 @@ impl CommitError {
 /// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together, and get one result for all.
+    /// Producer: it has grouped `count` records of a [`Command::ProduceEach`] together, and will report a single result
+    /// for all of them.
     Taken {
         /// The identifier of the first record, under which the result for the whole group of records is reported.
         send: SendId,
@@ -474,7 +476,8 @@ impl Delivery {
 pub struct OperatorError {
     /// Kafka's error code.
     pub error: KafkaError,
-    /// The error message. In a response from the KRaft controller it is part of the hash of a run.
+    /// The error message. A message in a response from the KRaft controller is included in the hash that identifies a
+    /// simulated run, so changing its text changes that hash.
     pub message: String,
 }
 
@@ -487,9 +490,9 @@ impl OperatorError {
     /// The name of error code 73, which only admin tools receive, and for which [`KafkaError`] has no variant.
     pub const TOPIC_DELETION_DISABLED: &'static str = "TOPIC_DELETION_DISABLED";
 
-    /// The error for DeleteTopics with `delete.topic.enable=false`. The code and message are the ones that Kafka sends
-    /// before version 3 of the request. [`OperatorError::name`] returns the name that tools receive from version 3 on,
-    /// which includes every KRaft controller.
+    /// Returns the error for DeleteTopics with `delete.topic.enable=false`. It has the code and message that Kafka
+    /// sends for request versions below 3. From version 3 on, and so with every KRaft controller, tools receive
+    /// TOPIC_DELETION_DISABLED instead; [`OperatorError::name`] returns that name.
     pub(crate) fn topic_deletion_disabled() -> OperatorError {
         OperatorError::new(KafkaError::InvalidRequest, "Topic deletion is disabled.")
     }

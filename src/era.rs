@@ -61,8 +61,8 @@ impl Release {
         ranges.iter().any(|(from, until)| *from <= self && self < *until)
     }
 
-    /// Looks up this release in a sorted table of (first release, value): returns the newest entry that is not after
-    /// it.
+    /// Returns the value that applies to this release, from a sorted table of (first release, value). That is the value
+    /// of the last entry whose release is not newer than this one.
     #[inline]
     pub fn look_up<T>(self, table: &[(Release, T)]) -> Option<&T> {
         table.iter().rev().find(|(since, _)| *since <= self).map(|(_, value)| value)
@@ -120,9 +120,9 @@ impl Release {
         }
     }
 
-    /// Returns whether this release contains a change. `first_in` lists the first release with the change on each
-    /// branch that received it. Branches newer than all of those always contain the change, and other branches never
-    /// do.
+    /// Returns whether this release contains a given Kafka code change. `first_in` lists, for each release branch that
+    /// received the change, the first release that has it. Branches newer than all listed ones always contain the
+    /// change. Other unlisted branches never do.
     pub fn has_change(self, first_in: &[Release]) -> bool {
         match first_in.iter().find(|first| first.same_line(self)) {
             Some(first) => *first <= self,

@@ -51,8 +51,8 @@ errors! {
     UnknownTopicOrPartition = 3, "UNKNOWN_TOPIC_OR_PARTITION", retriable: true, metadata: true;
     /// The partition currently has no leader.
     LeaderNotAvailable = 5, "LEADER_NOT_AVAILABLE", retriable: true, metadata: true;
-    /// The broker is not the leader (or, since 2.6, not a replica) of the partition. Called NOT_LEADER_FOR_PARTITION up
-    /// to 2.5.
+    /// The broker is not the leader (or, from 2.6 on, not a replica) of the partition. Called NOT_LEADER_FOR_PARTITION
+    /// up to 2.5.
     NotLeaderOrFollower = 6, "NOT_LEADER_OR_FOLLOWER", retriable: true, metadata: true;
     /// The request did not complete within its timeout. It may still take effect.
     RequestTimedOut = 7, "REQUEST_TIMED_OUT", retriable: true, metadata: false;
@@ -118,7 +118,7 @@ errors! {
     InvalidRequest = 42, "INVALID_REQUEST", retriable: false, metadata: false;
     /// The request violates the topic's policy, for example by deleting records that the topic must retain.
     PolicyViolation = 44, "POLICY_VIOLATION", retriable: false, metadata: false;
-    /// A sequence number that does not follow the last one (KIP-98).
+    /// The batch's sequence number does not follow that of the producer's previous batch (KIP-98).
     OutOfOrderSequenceNumber = 45, "OUT_OF_ORDER_SEQUENCE_NUMBER", retriable: false, metadata: false;
     /// A batch that was appended already (KIP-98).
     DuplicateSequenceNumber = 46, "DUPLICATE_SEQUENCE_NUMBER", retriable: false, metadata: false;

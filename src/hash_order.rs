@@ -86,7 +86,8 @@ impl HashOrder {
         all
     }
 
-    /// Groups the partitions of a transaction by topic, in Kafka's order. `are_added` means that some were just added.
+    /// Groups the partitions of a transaction by topic, in the order in which Kafka writes them. `are_added` is true if
+    /// partitions have just been added to the transaction.
     pub fn by_topic(self, partitions: &BTreeSet<TopicPartition>, are_added: bool) -> Vec<(Topic, Vec<i32>)> {
         let mut groups: JavaMap<Topic, Vec<i32>> = JavaMap::default();
         for of in self.members(partitions, are_added) {

@@ -161,8 +161,8 @@ impl BrokerId {
 }
 
 impl CallId {
-    /// Creates the id of request `number` of the node component `part`. Each component numbers its own requests, and
-    /// `part` routes each response back to the component.
+    /// Creates a request id from the sending component of a node (`part`) and that component's own request counter
+    /// (`number`). The node uses `part` to route the response back to the component.
     pub fn new(part: u8, number: u64) -> CallId {
         CallId(u64::from(part) << 56 | number)
     }
@@ -239,7 +239,8 @@ impl Topic {
     }
 }
 
-// Equal names are one interned string, so identity decides equality; order is by text, never by address.
+// Topic names are interned, so two topics are equal if their pointers are equal. Ordering compares the names, never the
+// addresses.
 impl PartialEq for Topic {
     fn eq(&self, other: &Topic) -> bool {
         std::ptr::eq(self.0, other.0)

@@ -242,8 +242,8 @@ pub enum ExitReason {
     NotRegistered,
 }
 
-/// The purpose of a random number. Random numbers are derived from (node, incarnation, purpose, sequence number), so
-/// using one more or one less for one purpose does not change those for other purposes.
+/// What a random number is used for. Each purpose has its own random sequence in each incarnation of a node. Generating
+/// an extra number for one purpose therefore does not change the numbers for other purposes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
 pub enum Purpose {
@@ -286,7 +286,8 @@ pub struct Env<'a> {
     /// The partitions whose local replica (log, role, high watermark or ISR) changed while the node handled this input.
     /// The property checkers examine these. A partition may appear more than once.
     pub marks: &'a mut Vec<TopicPartition>,
-    /// Whether the simulator collects the protocol events that nodes report. A node must behave the same either way.
+    /// Whether the simulator collects the protocol events that nodes report. A node's behaviour must not depend on this
+    /// flag.
     pub notes_wanted: bool,
 }
 
@@ -315,9 +316,11 @@ impl Env<'_> {
         }
     }
 
-    /// Evaluates `decision` with this node's variant of a release-dependent rule. Reports an event if the variant of
-    /// another release would have given a different result. Code that evaluates a rule directly and reports its own
-    /// event puts a [`Decided`] into that event instead.
+    /// Makes a decision that depends on the Kafka release: calls `decision` with this node's value of `rule`. If
+    /// another release's value would give a different result, reports that to the simulator as an event.
+    ///
+    /// Code that already reports an event of its own does not call this function. It evaluates the rule directly and
+    /// includes a [`Decided`] in that event.
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {

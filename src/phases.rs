@@ -47,6 +47,6 @@ pub enum Periodic {
     WriteBack = 14,
 }
 
-/// Returns how much of a task's current period has elapsed, given the task and the period's length. The result is less
-/// than that length, and is the same on every call for the same process.
+/// A function that returns how much of a periodic task's current period has elapsed, given the task and the period's
+/// length. The result is less than that length, and is the same on every call for the same process.
 pub type Phase<'a> = &'a dyn Fn(Periodic, Micros) -> Micros;

@@ -25,7 +25,7 @@ pub(super) struct RequestContext {
 }
 
 impl RequestContext {
-    /// The part of the context that a coordinator keeps until it responds.
+    /// Returns the part of the request context that a coordinator keeps until it responds to the request.
     pub fn requester(self) -> Requester {
         Requester { to: self.reply_to, version: self.version }
     }
@@ -66,7 +66,7 @@ impl Broker {
         let RequestContext { reply_to, from, version } = context;
         let data = &mut self.data;
         match (request, &mut self.control) {
-            // Partitions.
+            // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, env),
             (Request::Fetch(request), _) => data.replicas.on_fetch(reply_to, from, version, request, env),
             (Request::ListOffsets(request), _) => {
@@ -81,7 +81,7 @@ impl Broker {
             }
             (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
 
-            // Consumer groups.
+            // Requests of consumer groups.
             (Request::FindCoordinator(request), _) => data.on_find_coordinator(context, &request, env),
             (Request::JoinGroup(request), _) => {
                 data.group_coordinator().on_join(context.requester(), request, env)
@@ -98,7 +98,7 @@ impl Broker {
             (Request::OffsetCommit(request), _) => data.on_offset_commit(context, request, env),
             (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, &request, env),
 
-            // Idempotence and transactions.
+            // Requests of idempotent and transactional producers.
             (Request::InitProducerId(request), _) => data.on_init_producer_id(context, request, env),
             (Request::AddPartitionsToTxn(request), _) => {
                 data.on_add_partitions_to_txn(context, &request, env)
@@ -115,7 +115,7 @@ impl Broker {
                 env.reply(reply_to, coordinator.describe(&request.transactional_id).into());
             }
 
-            // With ZooKeeper: requests from the controller, and to the controller in this broker.
+            // In ZooKeeper mode: requests from the controller, and requests to the controller that runs in this broker.
             (
                 request @ (Request::LeaderAndIsr(_) | Request::StopReplica(_) | Request::UpdateMetadata(_)),
                 ZooKeeper(control),
@@ -141,7 +141,7 @@ impl Broker {
                 KRaft(_),
             ) => context.close_connection(env),
 
-            // Admin requests that both kinds of controller handle.
+            // Admin requests that both the ZooKeeper-mode controller and the KRaft controller handle.
             (
                 request @ (Request::ElectLeaders(_)
                 | Request::AlterPartitionReassignments(_)

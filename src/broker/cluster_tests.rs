@@ -30,7 +30,7 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// ZooKeeper is node 0, broker `i` is node `i`.
+/// A test cluster in ZooKeeper mode. ZooKeeper is node 0, and broker `i` is node `i`.
 struct Cluster {
     settings: Vec<(String, String)>,
     network: Network<Process>,

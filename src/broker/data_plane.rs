@@ -165,7 +165,8 @@ impl DataPlane {
         failed
     }
 
-    /// Like `apply_roles`, but aborts after `count` replicas: no fetcher starts, and the coordinators are not notified.
+    /// Makes only the first `count` replicas leaders or followers, and then aborts. Unlike `apply_roles`, starts no
+    /// fetchers and does not notify the coordinators.
     pub(in crate::broker) fn apply_first_roles(
         &mut self,
         count: usize,

@@ -41,8 +41,8 @@ pub enum InternalTopic {
     TransactionState,
 }
 
-/// The group coordinator with its next timeout cached. The timeout is read after every input to the broker, but few
-/// inputs change it.
+/// The group coordinator, together with the cached time of its next timeout. That time is needed after every event that
+/// the broker handles, but few events change it.
 #[derive(Clone, Debug)]
 pub(super) struct Groups {
     coordinator: Arc<GroupCoordinator>,

@@ -145,7 +145,7 @@ impl Broker {
         self.control.obeyed_controller()
     }
 
-    /// Returns the last control request that this incarnation of the broker has applied.
+    /// Returns the last request from the controller that the broker has applied since it started.
     pub fn carried_out(&self) -> CarriedOut {
         self.with_zookeeper().map(ZooKeeperControl::carried_out).unwrap_or_default()
     }

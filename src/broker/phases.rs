@@ -1,5 +1,5 @@
-//! Sets how far each periodic task of a broker is into its period, as if the broker had been running for a long time
-//! ([`crate::phases`]).
+//! Shifts the schedules of a broker's periodic tasks, so that they are out of step with each other, as in a broker that
+//! has been running for a long time ([`crate::phases`]).
 
 use crate::broker::Broker;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
@@ -10,8 +10,8 @@ use crate::time::{Micros, Time};
 const LONG: Micros = Micros::from_millis(24 * 3600 * 1000);
 
 impl Broker {
-    /// Simulates a long uptime: `phase` returns, for each periodic task, the point in its period to which the task is
-    /// moved.
+    /// Shifts the schedules of the broker's periodic tasks, as if the broker had been running for a long time. For each
+    /// task, `phase` returns how much of its current period has already elapsed.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.data.replicas.shift_phases(now, phase);
         self.control.shift_phases(now, &self.data, phase);
@@ -21,7 +21,8 @@ impl Broker {
 
 impl ReplicaManager {
     fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
-        // Tasks that are scheduled from the start time align with this time, which may be in the past or the future.
+        // Some periodic tasks run at multiples of their period from the broker's start time. Changing the start time,
+        // to the past or the future, shifts their schedule.
         self.started = Time(phase(Periodic::Replicas, LONG).0);
         if self.timers.get(TimerKey::LagCheck).is_some() {
             self.timers.clear(TimerKey::LagCheck);

@@ -65,7 +65,8 @@ pub(super) struct Transactions {
     sent: Vec<Sent>,
     /// The next time at which queued markers can be retried after a backoff.
     retry_at: Time,
-    /// The brokers that recently refused markers, each with the time of the next attempt and the backoff after that.
+    /// The brokers that recently rejected transaction markers. Each has the time of the next attempt, and the backoff
+    /// to use if that attempt also fails.
     refusing: BTreeMap<NodeId, (Time, Micros)>,
     /// The markers that this broker is appending as a partition leader.
     pub appends: MarkerAppends,

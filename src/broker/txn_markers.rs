@@ -33,7 +33,8 @@ pub(super) struct MarkerAppends {
 #[derive(Clone, Debug)]
 struct Marker {
     request: u64,
-    /// The position of the result in the response: the index of the marker, and of the partition within it.
+    /// The position of this append's result in the WriteTxnMarkers response: the index of the marker, and the index of
+    /// the partition within that marker.
     place: (usize, usize),
     partition: TopicPartition,
     producer: ProducerIdAndEpoch,

@@ -87,7 +87,8 @@ struct Verification {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
     pending: Vec<Verification>,
-    /// For producers that a partition has no state for yet: the producer epoch, and the lowest sequence tried in it.
+    /// For each producer that a partition has no state for yet: the producer epoch, and the lowest sequence number that
+    /// the producer has sent in that epoch.
     lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
 }
 
@@ -111,7 +112,8 @@ impl Verifications {
         }
     }
 
-    /// Records the first sequence that an unknown producer tries. Returns the lowest that it has tried in its epoch.
+    /// Records the base sequence of a batch from a producer that the partition has no state for. Returns the lowest
+    /// base sequence that the producer has sent in its current epoch.
     fn record_attempt(
         &mut self,
         partition: TopicPartition,
@@ -297,7 +299,8 @@ impl DataPlane {
         let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
         if is_busy && env.now + RETRY_BACKOFF <= all[place].until {
             (all[place].call, all[place].not_before) = (None, env.now + RETRY_BACKOFF);
-            // Each attempt has its own verification guard: a marker from before the retry does not affect it.
+            // Each attempt to verify the transaction has its own verification guard, so forget the transaction markers
+            // that arrived before this retry.
             all[place].ended.clear();
             return;
         }
@@ -320,8 +323,9 @@ impl DataPlane {
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
             if known.is_some() {
-                // The log has a batch from this producer, so forget the lowest sequence number that it has tried. A
-                // batch that was verified and then refused may have left one.
+                // The log has a batch from this producer, so the lowest sequence number that the producer has sent need
+                // not be tracked any more. An entry may remain from a batch that passed transaction verification but
+                // was then rejected.
                 verifications.lowest.remove(&(partition, producer.0));
             }
             let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));

@@ -147,7 +147,8 @@ impl ConsumerConfig {
         let values = Values::over_defaults(ConfigKind::Consumer, era, settings)?;
         let group = read_group(&values)?;
         if group.id.is_some() && group.heartbeat_interval >= group.session_timeout {
-            // Kafka's `Heartbeat` class throws IllegalArgumentException in this case.
+            // Kafka's `Heartbeat` class throws IllegalArgumentException unless the heartbeat interval is less than the
+            // session timeout.
             return Err(values.refuse("heartbeat.interval.ms", "less than `session.timeout.ms`"));
         }
         let config = read(&values, &group)?;

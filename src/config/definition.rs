@@ -67,7 +67,8 @@ pub enum DefaultValue {
 enum Validator {
     /// The value must be in an inclusive range. The bounds are strings, as Kafka prints them.
     Range { least: Option<&'static str>, most: Option<&'static str> },
-    /// The value must be in an inclusive range (lower bound, upper bound), or be one more allowed value outside it.
+    /// The value must be within an inclusive range, or equal to one special value. The fields are the lower bound, the
+    /// upper bound and the special value.
     RangeOr(&'static str, &'static str, &'static str),
     /// The value must be one of `values`. For a list, each element must be.
     OneOf { values: Vec<&'static str>, any_case: bool },

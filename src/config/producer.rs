@@ -67,9 +67,9 @@ pub struct ProducerConfig {
     pub transaction_timeout: Micros,
     /// The producer setting `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
-    /// `trial.first.sequence`, which is not a setting of Kafka: the sequence number of the first batch for each
-    /// partition, while an idempotent producer without transactions has its first producer id and epoch. In Kafka it is
-    /// always 0.
+    /// `trial.first.sequence`, a setting that only the simulator has: the sequence number at which an idempotent,
+    /// non-transactional producer starts in each partition. It applies only until the producer's id or epoch changes.
+    /// Kafka always starts at 0.
     pub first_sequence: i32,
     /// The producer setting `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
     pub rebootstrap_trigger: Option<Micros>,

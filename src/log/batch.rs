@@ -103,7 +103,8 @@ impl BatchHeader {
     };
 }
 
-/// A cache of the CRC that is known to match a batch. It is not part of the batch's value, so all instances are equal.
+/// Caches the CRC that a batch has already been verified against. The cache is ignored when batches are compared: all
+/// instances of this type are equal.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct KnownCrc(Option<u32>);
 
@@ -115,8 +116,8 @@ impl PartialEq for KnownCrc {
 
 impl Eq for KnownCrc {}
 
-/// The original of a batch that was down-converted for an old client. It is not part of the batch's value, so all
-/// instances are equal.
+/// A reference from a batch that was down-converted for an old client to the original batch in the log. The reference
+/// is ignored when batches are compared: all instances of this type are equal.
 #[derive(Clone, Default, Debug)]
 struct StandsFor(Option<Arc<RecordBatch>>);
 

@@ -60,7 +60,8 @@ impl LeaderEpochs {
         self.entries.last().map(|entry| entry.epoch)
     }
 
-    /// Records that `epoch` starts at offset `start`. Ignores the unknown epoch. Returns whether the cache changed.
+    /// Records that leader epoch `epoch` starts at offset `start`. Ignores the unknown epoch (-1). Returns whether the
+    /// leader epoch cache changed.
     pub fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
         // Fast path: this is called for every appended batch, whose epoch is nearly always the newest one.
         if self.entries.last().is_some_and(|last| last.epoch == epoch && last.start <= start) {
@@ -148,7 +149,8 @@ mod tests {
     fn end_offsets_of_epochs() {
         let new = cache(EpochEntries::ReplacesConflicting, &[(1, 3), (2, 5), (4, 9)]);
         let old = cache(EpochEntries::KeepsFirst, &[(1, 3), (2, 5), (4, 9)]);
-        // Each test case has the requested leader epoch, the result since KAFKA-7415, and the result before that fix.
+        // Each test case has the requested leader epoch, the result with the fix for KAFKA-7415, and the result without
+        // that fix.
         for (asked, since, before) in [
             (-1, None, None),
             (0, Some((0, 3)), None), // older than every epoch in the cache

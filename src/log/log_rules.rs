@@ -53,8 +53,8 @@ pub struct LogRules {
     /// Which first sequence number a leader accepts from an idempotent producer that it has no state for (rule
     /// `first-sequence`).
     pub first_sequence: FirstSequence,
-    /// Rule `producer-known-only-from-marker`: the error for an out-of-order batch from a producer whose only state is
-    /// a transaction marker.
+    /// Which error a leader returns for an out-of-order batch, if it knows the producer only from a transaction marker
+    /// (rule `producer-known-only-from-marker`).
     pub marker_only: MarkerOnly,
     /// What a broker records in its producer state for a transaction marker, apart from the epochs (rule
     /// `marker-memory`).
@@ -85,8 +85,8 @@ pub struct LogRules {
     /// What a follower does with a fetched batch whose sequence number is out of order for its producer (rule
     /// `follower-sequences`).
     pub follower_sequences: FollowerSequences,
-    /// Which bug is planted in the brokers, the controller or the clients, to test that a property detects it (rule
-    /// `planted`).
+    /// The bug, if any, that is deliberately injected into the brokers, the controller or the clients to test that the
+    /// simulator's checks detect it (rule `planted`).
     pub planted: Planted,
 }
 

@@ -24,7 +24,8 @@ const DIRECTORY_ID: &str = "directory.id=";
 /// Whether a release writes `directory.id` to `meta.properties`.
 const DIRECTORY_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
 
-/// Returns the id for a node's only log directory, if the directory is formatted at time `now`.
+/// Generates the id of a node's only log directory. The id is derived from the node id and from `now`, the time at
+/// which the directory is formatted.
 fn directory_of(node: BrokerId, now: Time) -> DirectoryId {
     // Kafka generates a random id. This id is derived from the node and the time, and is above Kafka's reserved ids.
     DirectoryId((u128::from(now.0) << 64) | (0xD1_0000_0000 + node.0 as u128))

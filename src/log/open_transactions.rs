@@ -78,8 +78,8 @@ impl OpenTransactions {
         transactions.open.keys().next().copied()
     }
 
-    /// Returns the first unstable offset: the start of the oldest transaction that is open or has an unreplicated
-    /// marker.
+    /// Returns the first unstable offset: the start of the oldest transaction that is open or whose marker is not
+    /// replicated yet.
     #[inline]
     pub fn first_unstable(&self, high_watermark: Offset) -> Option<Offset> {
         let transactions = self.0.as_ref()?;

@@ -72,7 +72,8 @@ impl Remembered {
 pub struct ProducerEntry {
     /// The producer's current epoch.
     pub epoch: i16,
-    /// The producer's most recent batches, oldest first. Empty if the current epoch has only a marker.
+    /// The producer's most recent batches, oldest first. Empty if the log has only a transaction marker for the
+    /// producer's current epoch.
     pub batches: VecDeque<Remembered>,
     /// The coordinator epoch in the producer's last transaction marker, or -1.
     pub coordinator_epoch: i32,

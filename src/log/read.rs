@@ -58,8 +58,9 @@ impl PartitionLog {
         Ok(batches)
     }
 
-    /// Returns how many bytes of the batch at offset `next` Kafka would add to a read that has `left` bytes of room.
-    /// Returns 0 if that batch reaches `limit` or starts a new segment.
+    /// Returns the size of the partial batch that Kafka would add at the end of a fetch response: the part of the batch
+    /// at offset `next` that fits into the remaining `left` bytes. Returns 0 if that batch reaches offset `limit` or
+    /// starts a new segment.
     pub fn begins_within(&self, next: Offset, limit: Offset, left: u64) -> u64 {
         let first = self.batches.find(next);
         let Some(info) = self.batches.infos().get(first) else { return 0 };
@@ -99,8 +100,8 @@ impl PartitionLog {
             return Ok(RecordBatch::of_extent(header, extent));
         }
         let bytes = disk.read(segment.log, position, size)?;
-        // A short entry with a corrupt magic byte has no readable header. Give it one that fails the receiver's
-        // validation.
+        // If a short log entry has a corrupt magic byte, its header cannot be decoded. Substitute an invalid header, so
+        // that the follower or consumer that fetches the entry rejects it.
         let header = BatchHeader::decode(&bytes)
             .or_else(|| BatchHeader::damaged(&bytes))
             .ok_or(LogError::Disk(DiskError::Io))?;

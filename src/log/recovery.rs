@@ -211,8 +211,9 @@ struct Opening<'a> {
 }
 
 impl Opening<'_> {
-    /// Opens one segment. `offsets` runs from its base offset to that of the next segment. Returns the number of bytes
-    /// truncated, and whether the only reason was that their offsets belong to the next segment.
+    /// Opens one log segment. `offsets` is the range from its base offset to the next segment's base offset. Returns
+    /// the number of bytes that were truncated, and whether they were truncated only because their offsets overlap the
+    /// next segment.
     fn load(
         &mut self,
         offsets: Range<Offset>,
@@ -421,8 +422,8 @@ fn batch_at(
         && extent.header_length > 0
     {
         let header = BatchHeader::decode(&extent.header).filter(|header| is_whole(header, segment, position));
-        // If the length in the header differs from the appended length, the batch is corrupt. Read it from the file
-        // instead, so that the CRC check detects that.
+        // If the length in the batch header differs from the number of bytes that were appended, the batch is corrupt.
+        // In that case read the batch from the file by the header's length, so that its CRC check fails.
         let as_appended = |header: &BatchHeader| {
             header.length() == usize::from(extent.header_length) && header.size() == extent.length()
         };

@@ -109,7 +109,8 @@ records! {
         is_migrating_zk_broker: bool [2..],
         /// The incarnation id of the broker's process.
         incarnation_id: IncarnationId,
-        /// The new broker epoch: the offset at which the write of this record started.
+        /// The new broker epoch. It is the offset in the metadata log at which the controller's write that contains
+        /// this record starts.
         broker_epoch: BrokerEpoch,
         /// The listeners of the broker.
         end_points: Vec<BrokerEndpoint>,

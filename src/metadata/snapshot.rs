@@ -23,7 +23,8 @@ pub struct SnapshotGenerator {
     /// The maximum time between snapshots. Zero disables time-based snapshots.
     interval: Micros,
     bytes: u64,
-    /// When counting towards the next snapshot started. `None` during startup, while the existing log is replayed.
+    /// The start of the interval after which the next metadata snapshot is due. `None` during startup, while the
+    /// existing log is replayed.
     since: Option<Time>,
 }
 

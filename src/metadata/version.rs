@@ -249,7 +249,7 @@ impl MetadataVersion {
     }
 
     /// Returns the schema version in which the controller writes this record. For a BrokerRegistrationChangeRecord it
-    /// depends on the changed fields, not on the level. Most other record types have only one version.
+    /// depends on the changed fields, not on the `metadata.version`. Most other record types have only one version.
     pub fn record_version(self, record: &MetadataRecord) -> i16 {
         match record {
             MetadataRecord::RegisterBroker(_) => self.register_broker_record_version(),

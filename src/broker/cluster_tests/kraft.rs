@@ -45,7 +45,7 @@ impl Node for Process {
     }
 }
 
-/// Brokers 1 to 3 are nodes 1 to 3, controllers 101 to 103 nodes 4 to 6.
+/// A KRaft test cluster. Brokers 1 to 3 are nodes 1 to 3, and controllers 101 to 103 are nodes 4 to 6.
 pub(super) struct Cluster {
     pub network: Network<Process>,
     quorum: Arc<QuorumConfig>,
@@ -68,7 +68,8 @@ impl Cluster {
         let mut cluster =
             Cluster { network: Network::new(Era::parse(release).expect("a release"), 7), quorum };
         for node in 1..=6 {
-            // With equal seeds, all nodes would generate the same election timeouts.
+            // Give each node a different random seed. With equal seeds, all nodes would generate the same election
+            // timeouts.
             cluster.network.envs[node].entropy.0 = 7_919 * node as u64 * 104_729;
             cluster.start(node);
         }

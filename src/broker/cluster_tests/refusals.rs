@@ -41,9 +41,9 @@ enum To {
     ZkController,
     /// The active KRaft controller.
     Quorum,
-    /// The active controller of either kind.
+    /// The active controller, in ZooKeeper mode or in KRaft mode.
     Controller,
-    /// A node that could be the controller, and is not.
+    /// A node that is eligible to be the controller, but is not the active controller.
     Standby,
     /// A KRaft controller that is not active.
     Voter,
@@ -52,7 +52,8 @@ enum To {
 /// The ids and epochs that the test requests need and that differ between the test clusters.
 struct Facts {
     era: Era,
-    /// The producer of the transactional id `known`. Its transaction contains the partition of `__consumer_offsets`.
+    /// The producer id and epoch of the transactional id named `known`. Its open transaction includes the only
+    /// partition of `__consumer_offsets`.
     producer: ProducerIdAndEpoch,
     /// The broker epoch of broker 1.
     broker_epoch: BrokerEpoch,
@@ -135,7 +136,8 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             let request = offset_fetch::OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false };
             vec![("not the coordinator", Follower, request.into(), NotCoordinator)]
         }
-        // Refusing FindCoordinator needs a cluster without internal topics: see `run_in_an_empty_cluster`.
+        // A broker rejects FindCoordinator only in a cluster without internal topics, so this test case runs in
+        // `run_in_an_empty_cluster`.
         ApiKey::FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest::of_group(&"g".into());
             vec![("no offsets topic", Leader, request.into(), CoordinatorNotAvailable)]
@@ -299,7 +301,8 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
                 ("unknown id", Leader, request("none"), TransactionalIdNotFound),
             ]
         }
-        // Refusing ListTransactions needs a coordinator that is loading: see `run_in_an_empty_cluster`.
+        // A broker rejects ListTransactions only while its coordinator is loading, so this test case runs in
+        // `run_in_an_empty_cluster`.
         ApiKey::ListTransactions => {
             vec![("loading", Leader, list_transactions::ListTransactionsRequest.into(), CoordinatorLoadInProgress)]
         }

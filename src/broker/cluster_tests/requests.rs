@@ -18,7 +18,7 @@ fn ids(brokers: &[i32]) -> Vec<BrokerId> {
     brokers.iter().copied().map(BrokerId).collect()
 }
 
-/// A Produce of one record, whose batch header is changed by `change`.
+/// Builds a Produce request with one record. The function `change` modifies the batch header.
 pub fn produce_to(partition: &str, change: fn(&mut BatchHeader)) -> Request {
     let mut batch = crate::testing::batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m"));
     change(&mut batch.header);
@@ -33,7 +33,7 @@ pub fn produce_to(partition: &str, change: fn(&mut BatchHeader)) -> Request {
     .into()
 }
 
-/// A Fetch by a consumer.
+/// Builds a consumer's Fetch request.
 pub fn fetch_from(
     partition: TopicPartition,
     offset: i64,
@@ -93,7 +93,7 @@ pub fn delete_before(partition: &str, offset: i64) -> Request {
     .into()
 }
 
-/// A LeaderAndIsr, StopReplica or UpdateMetadata without partitions.
+/// Builds a LeaderAndIsr, StopReplica or UpdateMetadata request without partitions.
 pub fn control(api: ApiKey, controller_epoch: i32, broker_epoch: Option<i64>) -> Request {
     let (controller, controller_epoch) = (BrokerId(3), ControllerEpoch(controller_epoch));
     let broker_epoch = broker_epoch.map(BrokerEpoch);
@@ -176,7 +176,7 @@ pub fn join(change: fn(&mut join_group::JoinGroupRequest)) -> Request {
     request.into()
 }
 
-/// A Heartbeat, LeaveGroup or SyncGroup of a member that no group has.
+/// Builds a Heartbeat, LeaveGroup or SyncGroup request with a member id that is not in any group.
 pub fn of_member(api: ApiKey, group: &str) -> Request {
     let (group, generation, member, instance) = (group.into(), 1, "member".into(), None);
     match api {
@@ -211,7 +211,7 @@ pub fn add_to_txn(id: &str, producer: ProducerIdAndEpoch, partition: &str, verif
         .into()
 }
 
-/// An AddPartitionsToTxn, AddOffsetsToTxn or EndTxn.
+/// Builds an AddPartitionsToTxn, AddOffsetsToTxn or EndTxn request.
 pub fn of_transaction(api: ApiKey, id: &str, producer: ProducerIdAndEpoch) -> Request {
     let transactional_id = id.into();
     match api {
@@ -259,7 +259,7 @@ pub fn elect(partition: &str) -> Request {
     elect_leaders::ElectLeadersRequest { partitions: vec![tp(partition)], unclean: true }.into()
 }
 
-/// An IncrementalAlterConfigs for a topic, or for all brokers.
+/// Builds an IncrementalAlterConfigs request for a topic, or for all brokers.
 pub fn set(topic: Option<&str>, name: &str, value: &str) -> Request {
     use incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
     let resource =
@@ -278,7 +278,7 @@ pub fn feature(name: &str, level: i16) -> Request {
     update_features::UpdateFeaturesRequest { feature: name.into(), level, upgrade_type }.into()
 }
 
-/// An AlterPartition of broker 1.
+/// Builds an AlterPartition request from broker 1.
 pub fn alter_isr(
     broker_epoch: BrokerEpoch,
     partition: &str,
@@ -297,7 +297,7 @@ pub fn alter_isr(
         .into()
 }
 
-/// A BrokerRegistration of a new process that supports no feature.
+/// Builds a BrokerRegistration request from a new broker process that supports no features.
 pub fn register(broker: i32) -> Request {
     broker_registration::BrokerRegistrationRequest {
         broker: BrokerId(broker),
@@ -311,7 +311,8 @@ pub fn register(broker: i32) -> Request {
     .into()
 }
 
-/// A BrokerHeartbeat, AllocateProducerIds, AssignReplicasToDirs or ControlledShutdown with an invalid broker epoch.
+/// Builds a BrokerHeartbeat, AllocateProducerIds, AssignReplicasToDirs or ControlledShutdown request with an invalid
+/// broker epoch.
 pub fn of_broker(api: ApiKey, broker: i32) -> Request {
     let (broker, epoch) = (BrokerId(broker), BrokerEpoch(0));
     match api {
@@ -336,7 +337,8 @@ pub fn of_broker(api: ApiKey, broker: i32) -> Request {
     }
 }
 
-/// A Vote, BeginQuorumEpoch, EndQuorumEpoch or FetchSnapshot of controller 101 in this epoch of the quorum.
+/// Builds a Vote, BeginQuorumEpoch, EndQuorumEpoch or FetchSnapshot request from controller 101, with the given quorum
+/// epoch.
 pub fn of_voter(api: ApiKey, epoch: LeaderEpoch) -> Request {
     let (id, end) = (BrokerId(101), OffsetAndEpoch { epoch, offset: Offset(1) });
     match api {
@@ -372,7 +374,7 @@ pub fn register_controller() -> Request {
         .into()
 }
 
-/// An AddRaftVoter or RemoveRaftVoter.
+/// Builds an AddRaftVoter or RemoveRaftVoter request.
 pub fn change_voter(api: ApiKey) -> Request {
     let voter = crate::raft::Voter::fixed(BrokerId(104), NodeId(9));
     match api {

@@ -149,7 +149,8 @@ fn a_new_coordinator_loads_the_transaction_and_fences_the_old_producer() {
         cluster.run(20_000);
         let second = cluster.transaction_coordinator();
         assert_eq!(cluster.state(second), Some(TransactionState::Ongoing), "{release}: loaded from the log");
-        // InitProducerId first aborts the open transaction. The new producer gets the epoch after that of the abort.
+        // InitProducerId first aborts the open transaction, which bumps the producer epoch. The new producer then gets
+        // the next higher epoch.
         assert_eq!(cluster.init(second), Err(KafkaError::ConcurrentTransactions), "{release}");
         let next = cluster.init(second);
         assert_eq!(next, Ok((producer.0, 2)), "{release}");

@@ -6,8 +6,8 @@
 //! 3. After a disconnect or NOT_CONTROLLER, the *same* request is resent to the current controller. The broker does not
 //!    know whether the first attempt was applied.
 //! 4. After any other top-level error, the queued changes are sent after 50 ms.
-//! 5. A response removes the partition's change from the queue: the change that it responds to, or (rule `isr-answer`)
-//!    any change that is queued by then.
+//! 5. A response removes the change that it responds to from the queue. In some releases (rule `isr-answer`) it removes
+//!    whichever change of that partition is queued when the response arrives.
 //! 6. The change of a deleted replica stays queued and is sent with its topic id. The response to it is ignored.
 //!
 //! Left out: 2.7 polls for changes to send every 50 ms. This queue sends immediately, as 2.8 does.
@@ -56,8 +56,8 @@ pub struct QueuedChange {
 struct InFlight {
     request: AlterPartitionRequest,
     changes: Vec<(TopicPartition, QueuedChange)>,
-    /// Whether the AlterPartition request has been sent. False from a disconnect or NOT_CONTROLLER until `take_request`
-    /// returns the request again.
+    /// Whether the AlterPartition request has been sent. A disconnect or NOT_CONTROLLER resets this to false, so that
+    /// the request is sent again.
     sent: bool,
 }
 
@@ -156,8 +156,8 @@ impl AlterPartitionQueue {
         Some(request)
     }
 
-    /// Handles the response or disconnect for the request in flight. Returns the completed changes, and whether to back
-    /// off.
+    /// Handles the response or disconnect for the AlterPartition request in flight. Returns the completed ISR changes,
+    /// and whether to back off before the next request.
     pub fn on_answer(
         &mut self,
         answer: Result<AlterPartitionResponse, Disconnected>,

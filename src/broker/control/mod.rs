@@ -150,8 +150,8 @@ impl ControlPlane {
         }
     }
 
-    /// Sets how far each periodic task of the control plane is into its period, as if the broker had been running for a
-    /// long time.
+    /// Shifts the schedules of the control plane's periodic tasks, so that they are out of step with each other, as in
+    /// a broker that has been running for a long time.
     pub fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.shift_phases(now, data, phase),

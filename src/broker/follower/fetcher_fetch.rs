@@ -45,15 +45,16 @@ impl ReplicaFetcher {
             self.list_wanted(&calls.era, replicas, env.now);
             self.session.fill(&mut request, &self.wanted);
         }
-        // A fetch that omits a delayed partition cannot be repeated unchanged: the partition must be requested when its
-        // backoff ends, even if nothing else has changed.
+        // A Fetch request can be reused only if it includes all partitions of the fetcher. A partition that is backing
+        // off is omitted, and must be added to the request when its backoff ends.
         let covers_all = is_unchanged || self.wanted.len() == self.partitions.len();
         let state = replicas.version(env).filter(|_| covers_all);
         self.last_fetch_versions = state.map(|state| (state, self.partitions.changes()));
         self.send(RequestKind::Fetch, versions.fetch, request.into(), calls, env);
     }
 
-    /// Returns whether the last fetch covered all partitions and none has changed since.
+    /// Returns whether the previous Fetch request can be reused: it included all partitions of the fetcher, and none of
+    /// them has changed.
     fn last_fetch_is_current(&self, replicas: &ReplicaManager, env: &Env<'_>) -> bool {
         self.last_fetch_versions.is_some_and(|(state, changes)| {
             let mut partitions = self.partitions.iter().map(|state| state.partition);

@@ -76,8 +76,8 @@ pub fn fetcher_id(partition: TopicPartition, fetchers: u8) -> u8 {
 }
 
 impl FetcherManager {
-    /// Creates a fetcher manager without fetchers. `part` is the component number in the ids of its requests
-    /// (`CallId::new(part, _)`).
+    /// Creates a fetcher manager without fetchers. `part` identifies this broker component in request ids, so that
+    /// responses are routed back to it.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> FetcherManager {
         FetcherManager { config: Arc::clone(config), calls: Calls::new(era, part), fetchers: Vec::new() }
     }

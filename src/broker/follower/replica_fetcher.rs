@@ -52,16 +52,17 @@ pub struct ReplicaFetcher {
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) connection: Connection,
     pub(in crate::broker) partitions: FetchStates,
-    /// The partitions that got OFFSET_OUT_OF_RANGE, with the leader epoch of that fetch. ListOffsets is sent for the
-    /// first.
+    /// The partitions that got OFFSET_OUT_OF_RANGE, each with the leader epoch of that fetch. The fetcher sends
+    /// ListOffsets for the first partition in this list.
     pub(in crate::broker) out_of_range: Vec<(TopicPartition, LeaderEpoch)>,
     in_flight: Option<InFlightRequest>,
     /// The fetch session: the partitions of the fetch in flight, and what the leader has cached of them.
     pub(super) session: FetchSessionHandler,
     /// The partitions of the next fetch. This is a field only so that its allocation is reused.
     pub(super) wanted: Vec<FetchPartition>,
-    /// The modification counts of the broker's replicas and of this fetcher's `partitions` at the last fetch, if that
-    /// fetch covered all partitions. While both are unchanged, the same fetch can be repeated.
+    /// Two modification counters, as they were at the previous fetch: one for the broker's replicas and one for this
+    /// fetcher's partitions. If neither has changed, the previous Fetch request can be reused. `None` if that request
+    /// omitted a partition.
     pub(super) last_fetch_versions: Option<(u64, u64)>,
     /// Whether this loop iteration has done its truncation step, so that fetching or sleeping is next.
     truncation_step_done: bool,
@@ -112,7 +113,8 @@ pub(in crate::broker) enum RequestKind {
 #[derive(Clone, Debug)]
 struct Backoff {
     until: Time,
-    /// The partitions of the failed fetch. Each is delayed when this backoff ends.
+    /// The partitions of the failed Fetch request. When the fetcher's own backoff ends, each of these partitions starts
+    /// a separate backoff.
     failed: Vec<TopicPartition>,
 }
 
@@ -172,8 +174,8 @@ impl ReplicaFetcher {
         self.partitions.is_empty() && !matches!(self.connection, Connection::Lost)
     }
 
-    /// Adds a partition to the fetcher, starting from the replica's current state. The fetcher's backoff ends only at
-    /// the next `run`, so that several partitions can be added first.
+    /// Adds a partition to the fetcher, starting from the replica's current state. The fetcher is not woken until the
+    /// next call to `run`, so the caller can add several partitions first.
     pub fn add(
         &mut self,
         partition: TopicPartition,

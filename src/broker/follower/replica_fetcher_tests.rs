@@ -60,8 +60,8 @@ impl Fixture {
         Fixture::with(Era::parse(release).expect("a release"), &[])
     }
 
-    /// Creates a follower replica with this high watermark and one record per entry of `log` (the record's epoch), and
-    /// starts fetching.
+    /// Creates a follower replica with the given high watermark, and starts fetching. `log` lists the leader epoch of
+    /// each record in the replica's log.
     fn follows(&mut self, partition: &str, log: &[i32], high_watermark: i64, epoch: i32) {
         self.make_follower(partition, epoch - 1);
         let tp = TopicPartition::parse(partition).expect("a partition");

@@ -124,8 +124,8 @@ impl ReplicaManager {
             Some((_, error)) => Some(self.refuse_all(&fetch, error, env)),
             None => is_complete(&fetch, checked.iter().copied()).then(|| self.read(&fetch, &checked, env)),
         };
-        // A fetch with a rack must always be checked again: its preferred read replica can change even if no local
-        // replica does.
+        // A Fetch request with a rack id is never treated as unchanged, because its preferred read replica can change
+        // even if no replica on this broker does.
         if refused.is_none() && fetch.request.rack.is_none() {
             self.fetch_sessions.update_idle(fetch.context, &checked);
         }
@@ -205,8 +205,8 @@ impl ReplicaManager {
         self.respond(fetch, response, env);
     }
 
-    /// Checks each partition of a fetch that may have something new. The caller returns the vector to `read_buffers`
-    /// for reuse.
+    /// Validates each partition of a fetch that may have new data, and determines what can be read from it. The caller
+    /// puts the returned vector back into the pool `read_buffers` for reuse.
     fn check_partitions(&mut self, fetch: &DelayedFetch, env: &Env<'_>) -> Vec<CheckedPartition> {
         let mut checked = self.read_buffers.pop().unwrap_or_default();
         let session = self.fetch_sessions.at_request(fetch.context);
@@ -229,8 +229,8 @@ impl ReplicaManager {
 
     fn respond(&mut self, fetch: &DelayedFetch, mut response: FetchResponse, env: &mut Env<'_>) {
         if fetch.context == FetchContext::Full {
-            // Creating a fetch session may evict another, so the follower fetch times that sessions still hold must be
-            // copied to the partitions first.
+            // A fetch session stores a follower's last fetch time until it is copied to the partitions. Copy these
+            // times first, because creating a new session may evict an existing one.
             self.apply_deferred_fetch_times();
         }
         let requested = (fetch.request.replica, &**fetch.requested.partitions);
@@ -238,8 +238,8 @@ impl ReplicaManager {
         self.reply(fetch.reply_to, response, env);
     }
 
-    /// Returns whether a delayed fetch can complete. The changed partition is checked first, because it almost always
-    /// decides the result.
+    /// Returns whether a delayed fetch can complete. The partition that has just changed is checked first, because the
+    /// other partitions then rarely need to be checked.
     fn can_complete(&self, fetch: &DelayedFetch, changed: TopicPartition, env: &Env<'_>) -> bool {
         let session = self.fetch_sessions.at_request(fetch.context);
         let is_changed = |index: &usize| fetch.requested.partitions[*index].partition == changed;

@@ -49,14 +49,16 @@ pub(in crate::broker) struct ReadState {
     /// Whether the fetch must complete immediately, because it returns a new high watermark or a preferred read
     /// replica, or reads from an older segment.
     pub(super) is_urgent: bool,
-    /// Whether the fetcher is a replica outside the assignment. It gets no records, or the whole request fails.
+    /// Whether the fetching broker is not an assigned replica of the partition. Such a broker gets no records, or its
+    /// whole request fails.
     pub(super) is_unassigned: bool,
     /// Whether the fetcher is a follower outside the ISR. Each of its fetches may add it to the ISR, and the high
     /// watermark depends on when it last caught up.
     is_outside_isr: bool,
     /// The preferred read replica for the consumer. If set, the response has no records.
     preferred: Option<BrokerId>,
-    /// Whether the fetch session has already sent this state, so that the response omits the partition.
+    /// Whether an earlier response in the fetch session already contained these offsets, so that this response omits
+    /// the partition.
     was_sent: bool,
 }
 
@@ -210,8 +212,8 @@ impl ReplicaManager {
         Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
     }
 
-    /// Returns the index of the first partition that the fetcher is not assigned to, and the error, if that fails the
-    /// whole request (rule `unassigned-replica`).
+    /// In some releases (rule `unassigned-replica`), a whole Fetch request fails if the fetching broker is not a
+    /// replica of one of its partitions. In that case, returns the index of the first such partition and the error.
     pub(super) fn request_error(&self, checked: &[CheckedPartition]) -> Option<(usize, KafkaError)> {
         let unassigned =
             checked.iter().find(|checked| checked.state.is_ok_and(|state| state.is_unassigned))?;

@@ -49,8 +49,8 @@ pub(in crate::broker) struct FetchSessions {
     sessions: BTreeMap<i32, FetchSession>,
     /// The ids of the sessions that contain each partition.
     readers: PartitionMap<Vec<i32>>,
-    /// The followers whose last fetch time has not been copied to all their partitions yet, each with its fetch session
-    /// id.
+    /// The followers whose last fetch time is stored only in their fetch session, each with the session id. That time
+    /// must still be copied to the leader's follower state in each partition.
     deferred: Vec<(BrokerId, i32)>,
     /// The maximum number of sessions.
     slots: usize,
@@ -87,7 +87,8 @@ struct CachedPartition {
     moves_to_end: bool,
     /// Whether the partition has nothing new to return.
     idle: bool,
-    /// The fetch session's request count when the follower's last fetch time was last copied to this partition.
+    /// The number of requests that the fetch session had received when this partition's record of the follower's last
+    /// fetch time was updated. If the session has received more, that record is out of date.
     applied_requests: u32,
 }
 
@@ -289,7 +290,8 @@ impl FetchSessions {
         }
     }
 
-    /// Returns the session of an incremental request, unless it was removed or has moved on to a newer request.
+    /// Returns the fetch session of an incremental Fetch request. Returns `None` if the session was removed or has
+    /// already received a newer request.
     #[inline]
     pub(super) fn at_request(&self, context: FetchContext) -> Option<&FetchSession> {
         let FetchContext::Incremental(metadata) = context else { return None };
@@ -303,8 +305,8 @@ impl FetchSessions {
         session.filter(|session| session.epoch == metadata.next().epoch)
     }
 
-    /// Returns whether copying this follower's last fetch time to its partitions can be postponed without overwriting
-    /// an earlier time that must be copied first.
+    /// Returns whether a follower's fetch time can be stored in its fetch session and copied to the partitions later.
+    /// It cannot if that would overwrite an earlier fetch time that must be copied first.
     pub fn may_defer(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
         let session = self.at_request(context).filter(|session| session.last_fetch_time <= now);
         let is_same = |id: &i32| {
@@ -337,14 +339,16 @@ impl FetchSessions {
         }
     }
 
-    /// Returns the follower's last fetch time, if it has not been copied to the partition at this index yet.
+    /// Returns the follower's last fetch time from the fetch session, if the partition at this index has not been
+    /// updated with that time yet.
     #[inline]
     pub fn deferred_time_at(&self, context: FetchContext, index: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
         (session.partitions[index].applied_requests != session.requests).then_some(session.last_fetch_time)
     }
 
-    /// Returns whether any follower's last fetch time has not been copied to its partitions yet.
+    /// Returns whether any fetch session stores a follower's last fetch time that must still be copied to the
+    /// partitions.
     #[inline]
     pub fn has_deferred(&self) -> bool {
         !self.deferred.is_empty()
@@ -366,7 +370,8 @@ impl FetchSessions {
         all
     }
 
-    /// Returns a follower's last fetch time, if it has not been copied to this partition yet.
+    /// Returns a follower's last fetch time from its fetch session, if this partition has not been updated with that
+    /// time yet.
     pub fn deferred_time_of(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         let of_follower = self.deferred.iter().filter(|(broker, _)| *broker == follower);
         of_follower.filter_map(|(_, id)| self.sessions.get(id)).find_map(|session| {
@@ -411,8 +416,8 @@ impl FetchSession {
         self.idle
     }
 
-    /// Returns whether the partition at this index may have something new. `changing` lists the replicas that have
-    /// changed in this step.
+    /// Returns whether the fetch session's partition at this index may have new data to return. `changing` lists the
+    /// replicas that have changed while the broker handles the current event.
     #[inline]
     pub fn may_have_changed(&self, index: usize, changing: &[TopicPartition]) -> bool {
         let known = &self.partitions[index];
@@ -462,8 +467,8 @@ impl CachedPartition {
     }
 
     /// Records the offsets that are sent to the fetcher, and returns whether the response must include the partition
-    /// (`maybeUpdateResponseData`). An error has no high watermark, so the response after an error counts as changed
-    /// too.
+    /// (`maybeUpdateResponseData`). An error response has no high watermark, so the next response always includes the
+    /// partition again.
     fn record_sent(&mut self, fetched: &FetchedPartition) -> bool {
         let log_start = fetched.log_start_offset.unwrap_or(Offset::NONE);
         let moved = (self.high_watermark, self.log_start) != (fetched.high_watermark, log_start);
@@ -476,9 +481,10 @@ impl CachedPartition {
     }
 }
 
-/// Records that a fetch session contains a partition. The map allocates an entry for every partition number up to the
-/// highest, so impossibly high numbers are skipped. Such a partition always gets an error, so every fetch checks it
-/// anyway.
+/// Adds a fetch session to the list of sessions that contain a partition.
+///
+/// Impossibly high partition numbers are skipped, because the map allocates an entry for every number up to the
+/// highest. Skipping them is safe: such a partition always gets an error, so every fetch checks it.
 fn add_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if (0..MAX_PARTITIONS).contains(&partition.partition) {
         readers.get_or_insert_with(partition, Vec::new).push(session);

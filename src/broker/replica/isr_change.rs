@@ -30,14 +30,14 @@ use crate::rules::isr_writer::IsrWriteStep;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The ISR writes to ZooKeeper that are queued, and the progress of the lag check that waits for them.
+/// The queued ISR writes to ZooKeeper, and the progress of the check for lagging followers, which waits for each write.
 #[derive(Clone, Debug, Default)]
 pub(in crate::broker) struct IsrWrites {
-    /// The writes that the control plane has not taken yet.
+    /// The ISR writes that have not been submitted to ZooKeeper yet.
     wanted: Vec<IsrWrite>,
     /// The partitions that the current check for lagging followers has not visited yet, in reverse order.
     round: Vec<TopicPartition>,
-    /// The partition whose ISR write the lag check is waiting for.
+    /// The partition for whose ISR write the check for lagging followers is waiting.
     waits_at: Option<TopicPartition>,
 }
 
@@ -108,7 +108,7 @@ impl ReplicaManager {
             return false;
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
-        // A follower that has restarted since its fetch may have lost records.
+        // A follower that has restarted after sending its fetch may have lost records, so compare its broker epochs.
         let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
         let is_live = (self.metadata.live_broker(follower).is_some() && is_same) || planted.admits_the_dead();
         let epoch_start =
@@ -125,7 +125,8 @@ impl ReplicaManager {
 
     /// Runs the periodic check that removes lagging followers from ISRs (`maybeShrinkIsr`).
     pub(in crate::broker) fn check_lag(&mut self, env: &mut Env<'_>) {
-        // Do not restart a check that is still waiting for a lock.
+        // Do not start a new check for lagging followers while the previous check is still waiting for a partition
+        // lock.
         if self.isr_writes.round.is_empty() && self.isr_writes.waits_at.is_none() {
             self.isr_writes.round.extend(self.partitions.keys());
             self.isr_writes.round.reverse();
@@ -245,7 +246,7 @@ impl ReplicaManager {
         }
         let tp = write.partition;
         if written == Err(KafkaError::UnknownServerError) && self.isr_writes.waits_at == Some(tp) {
-            // In Kafka, the exception aborts the current lag check.
+            // In Kafka, a failed ISR write throws an exception that aborts the current check for lagging followers.
             self.isr_writes.round.clear();
         }
         // The ISR change is still pending unless a LeaderAndIsr has replaced the leader's state.
@@ -323,8 +324,8 @@ impl ReplicaManager {
         }
         for (tp, change, result) in answered {
             let leader = self.partition(tp).and_then(|partition| partition.leader());
-            // Proposals are compared by value, as in Kafka, so an old response can be mistaken for that of a new, equal
-            // request.
+            // As in Kafka, proposed ISR changes are compared by value. The response to an old AlterPartition request
+            // can therefore be mistaken for the response to a new request with the same contents.
             if leader.and_then(|leader| leader.pending.as_ref()) == Some(&change.proposal) {
                 self.on_isr_altered(tp, change.proposal, result, env);
             }

@@ -46,7 +46,8 @@ pub struct Partition {
     /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
     /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
-    /// The release-dependent rule that decided the last truncation of this log since the broker started.
+    /// The release-dependent behaviour that chose the offset of this log's most recent truncation. `None` if the log
+    /// has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// Whether the replica is leader, follower or idle.
     pub role: PartitionRole,
@@ -152,8 +153,8 @@ impl Partition {
         }
     }
 
-    /// Returns the effective `min.insync.replicas` of the topic, ignoring any bug that is deliberately injected to test
-    /// the simulator's checks.
+    /// Returns the topic's effective `min.insync.replicas`. The result is not affected by bugs that the simulator
+    /// injects to test its own checks.
     fn promised_minimum(&self, rules: &Rules) -> usize {
         rules.high_watermark.effective_minimum(self.log.config().min_insync_replicas, self.replicas.len())
     }
@@ -163,7 +164,8 @@ impl Partition {
         if rules.planted.counts_all_replicas() { self.replicas.len() } else { isr }
     }
 
-    /// Returns the size of the whole batches from the one that contains `from` up to `limit`, but at most `enough`.
+    /// Returns the total size in bytes of the whole batches between the offsets `from` and `limit`, including the batch
+    /// that contains `from`. The result is capped at `enough`.
     pub fn readable_bytes(&self, from: Offset, limit: Offset, enough: u64) -> u64 {
         if from >= limit {
             return 0;

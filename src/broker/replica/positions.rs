@@ -133,7 +133,8 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// Updates a fetch's response with the high watermarks that the same fetch has advanced (rule `raising-fetch`).
+    /// In some releases (rule `raising-fetch`), a follower's fetch that advances a high watermark gets the new value in
+    /// its own response. This function writes those values into the response.
     pub(super) fn set_raised_high_watermarks(&self, response: &mut FetchResponse, env: &mut Env<'_>) {
         env.note(|| Note::Ruled(Decided::by(self.era.rules.raising_fetch)));
         for fetched in response.partitions.iter_mut().filter(|fetched| fetched.error.is_none()) {

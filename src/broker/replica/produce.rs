@@ -260,7 +260,8 @@ impl ReplicaManager {
         let afterwards =
             accepted == Err(KafkaError::NotEnoughReplicas) && rules.planted.refuses_after_the_append();
         if afterwards {
-            // Deliberately injected bug: the records are appended although the response is an error.
+            // A bug that the simulator injects to test its checks: the records are appended although the response is an
+            // error.
             let _ = self.append_to_log(tp, records.clone(), env);
             env.mark(tp);
         }
@@ -290,7 +291,8 @@ impl ReplicaManager {
                 self.complete_fetches(tp, env);
             }
         } else if appended.is_ok() && self.raise_high_watermark(tp, env) {
-            // A follower that held back the high watermark may have exceeded the lag time in the meantime.
+            // The high watermark can advance here because a slow follower may have exceeded `replica.lag.time.max.ms`
+            // in the meantime.
             self.complete_delayed(tp, env);
         }
         let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);
@@ -325,8 +327,8 @@ impl ReplicaManager {
         let log = &mut Arc::make_mut(partition).log;
         let base_offset = log.end_offset();
         if self.era.rules.planted.appends_twice() {
-            // Deliberately injected bug: the records are appended twice, and the response is based on the second
-            // append.
+            // A bug that the simulator injects to test its checks: the records are appended twice, and the response is
+            // based on the second append.
             let _ = log.append_set_as_leader(records.clone(), epoch, env.now, env.wall, &mut *env.disk);
         }
         match log.append_set_as_leader(records, epoch, env.now, env.wall, &mut *env.disk) {

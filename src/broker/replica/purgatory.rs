@@ -52,13 +52,14 @@ type WatcherId = u32;
 /// An entry that watches a list of partitions for one request at a time.
 #[derive(Clone, Default, Debug)]
 struct Watcher {
-    /// The sequence number and id of the current request. `None` while the watcher is kept for the next request.
+    /// The arrival number and id of the delayed request that uses this watch entry. `None` while the entry is unused
+    /// and kept for the fetch session's next request.
     parked: Option<(u64, OperationId)>,
     standing: Option<Arc<[TopicPartition]>>,
 }
 
-/// The maximum number of watch entries that are kept without a request. A fetcher either sends its next request soon or
-/// has stopped.
+/// The maximum number of unused watch entries that the purgatory keeps for later requests of fetch sessions. A small
+/// number is enough, because an active fetcher sends its next request soon.
 const MAX_VACANT: usize = 32;
 
 impl<T> Default for Purgatory<T> {

@@ -90,9 +90,9 @@ pub struct ReplicaManager {
     pub(in crate::broker) broker_epochs: BTreeMap<BrokerId, BrokerEpoch>,
     /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
     pub(super) read_buffers: Vec<Vec<CheckedPartition>>,
-    /// The number of inputs to the broker that have changed any replica.
+    /// The number of events (such as requests and timeouts) that have changed any replica on this broker.
     changes: u64,
-    /// For each replica, the value of the count `changes` after the last input that changed that replica.
+    /// For each replica, the value that the counter `changes` had when the replica was last modified.
     changed: PartitionMap<u64>,
     /// Requests that wait for a partition's write lock, in the order of arrival.
     blocked: Vec<(TopicPartition, Blocked)>,
@@ -224,13 +224,15 @@ impl ReplicaManager {
         Ok(LoadReport { clean: opened.clean, partitions: self.partitions.len() })
     }
 
-    /// Returns a version number for the state of all replicas, or `None` if the current input has changed a replica.
-    /// While the number is unchanged, so are the replicas. Updates of follower positions do not count as changes.
+    /// Returns a counter that increases whenever any replica on this broker changes, so that callers can detect
+    /// changes. Updates of follower positions do not count. Returns `None` if the event that is being handled has
+    /// already changed a replica.
     pub(in crate::broker) fn version(&self, env: &Env<'_>) -> Option<u64> {
         env.marks.is_empty().then_some(self.changes)
     }
 
-    /// Returns whether a replica has changed since the replicas had the version number `since`.
+    /// Returns whether a replica has been modified after the replica manager's modification counter had the value
+    /// `since`.
     #[inline]
     pub(in crate::broker) fn has_changed(&self, tp: TopicPartition, since: u64, env: &Env<'_>) -> bool {
         self.changed.get(tp).is_some_and(|last| *last > since) || env.marks.contains(&tp)
@@ -426,7 +428,8 @@ impl ReplicaManager {
         self.transition(ManagerState::Halted);
     }
 
-    /// Sends a response. After a disk failure, releases that halt immediately send nothing.
+    /// Sends a response. In releases where a disk failure halts the broker immediately, no response is sent after such
+    /// a failure.
     pub(in crate::broker) fn reply(&self, to: ReplyTo, response: impl Into<Response>, env: &mut Env<'_>) {
         if self.run_state == ManagerState::Running || self.era.rules.log_directory_failure.answer().is_some()
         {

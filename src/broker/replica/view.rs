@@ -37,7 +37,8 @@ pub struct ReplicaView<'a> {
     pub zk_version: ZkVersion,
     /// The effective `min.insync.replicas` of the topic.
     pub min_insync_replicas: usize,
-    /// The release-dependent rule that decided the last truncation of this log since the broker started.
+    /// The release-dependent behaviour that chose the offset of this log's most recent truncation. `None` if the log
+    /// has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// The replica's log, with its offsets, batches and leader epochs.
     pub log: &'a PartitionLog,

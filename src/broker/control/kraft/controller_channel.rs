@@ -101,8 +101,8 @@ impl<T> ControllerChannel<T> {
         }
     }
 
-    /// Handles a response from the controller. If it completes this channel's request in flight, returns the `purpose`
-    /// with which that request was queued.
+    /// Handles a response from the controller. If the response is for this channel's request in flight, returns the tag
+    /// (`purpose`) that the caller queued with that request.
     pub fn on_response(&mut self, call: CallId, response: &Response, now: Time) -> Option<T> {
         self.in_flight.take_if(|in_flight| *in_flight == call)?;
         if response.controller_error() == Some(KafkaError::NotController) {
@@ -124,7 +124,8 @@ impl<T> ControllerChannel<T> {
         Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
     }
 
-    /// Removes the first pending request if it has expired, and returns the `purpose` with which it was queued.
+    /// Removes the oldest pending request to the controller if it has expired, and returns the tag (`purpose`) that the
+    /// caller queued with it.
     pub fn pop_expired(&mut self, now: Time) -> Option<(T, Expired)> {
         if self.expires_at()? > now {
             return None;

@@ -82,15 +82,16 @@ pub(in crate::broker) struct KRaftControl {
     lifecycle: Lifecycle,
     /// The id of the broker's log directory.
     directory: DirectoryId,
-    /// The time of the next AssignReplicasToDirs request. `Time::NEVER` while the metadata log has the right
-    /// directories.
+    /// The time of the next AssignReplicasToDirs request. `Time::NEVER` if no request is needed, because the metadata
+    /// log names the correct log directory for every replica.
     assigns_at: Time,
     /// The broker epoch of the previous incarnation, if it shut down cleanly.
     previous_epoch: Option<BrokerEpoch>,
     /// The metadata image after replaying the metadata log up to `read_to`.
     image: MetadataImage,
     read_to: Offset,
-    /// The metadata changes that are replayed but not published yet.
+    /// The metadata changes that the broker has read from the metadata log, but has not yet applied to its replicas,
+    /// coordinators and metadata cache.
     changes: Changes,
     configs: Configs,
     heartbeats: ControllerChannel<()>,
@@ -187,7 +188,8 @@ impl KRaftControl {
             let incarnation = IncarnationId(draw() << 64 | draw());
             self.lifecycle.start(incarnation, env.now, data.config.initial_broker_registration_timeout);
             self.raft.start(env);
-            // A disk failure while the log directory is formatted is ignored here: other disk operations detect it.
+            // A disk failure during the formatting of the log directory is ignored here, because other disk operations
+            // will detect it.
             let formatted =
                 meta_properties::format(LOG_DIRECTORY, data.config.id, &self.era, env.now, &mut *env.disk);
             self.directory = formatted.unwrap_or_default();
@@ -388,8 +390,8 @@ impl KRaftControl {
         if let Some(epoch) = self.lifecycle.epoch
             && clean_stop::stores_epoch(self.era.release)
         {
-            // If the clean shutdown file cannot be written, the broker's next start counts as following an unclean
-            // shutdown.
+            // A failure to write the clean shutdown file is ignored. At its next start, the broker then treats this
+            // shutdown as unclean.
             let _ = clean_stop::write(epoch, &mut *env.disk);
         }
         match &self.controller {
@@ -407,7 +409,8 @@ impl KRaftControl {
             self.forwarded.on_lost(call, env.now);
         }
         if self.controller.is_some() {
-            // Records that the local controller has just appended may be due for writing immediately.
+            // The controller in this process may have just appended metadata records. Wake the Raft client, because it
+            // may have to write them to disk immediately.
             self.raft.on_wake(env);
         }
         self.replay_committed(data, env);
@@ -502,7 +505,8 @@ impl KRaftControl {
         }
     }
 
-    /// Replays a metadata record. During start-up, all records form one delta (rule `deleted-settings`).
+    /// Applies a metadata record to the broker's metadata image. In some releases (rule `deleted-settings`), a topic
+    /// deletion that is replayed during start-up leaves the topic's configs in the image.
     fn replay(&mut self, record: &MetadataRecord) -> Change {
         let keeps_deleted_configs =
             self.lifecycle.phase == Phase::Starting && self.era.rules.deleted_settings.come_back();

@@ -26,7 +26,7 @@ pub(super) struct Changes {
     partitions: BTreeSet<TopicPartition>,
     removed: Vec<TopicPartition>,
     settings: BTreeSet<Topic>,
-    /// Whether broker configs changed. They provide the defaults for topics.
+    /// Whether any dynamic broker config has changed. Broker configs provide the defaults for topic configs.
     defaults: bool,
 }
 

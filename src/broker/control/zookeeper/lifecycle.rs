@@ -125,7 +125,8 @@ impl ZooKeeperControl {
                 {
                     data.replicas.on_isr_written(&write, written, env);
                 }
-                // The completed write may have released a lock that a control request is waiting for.
+                // The completed ISR write may have released a partition lock that a LeaderAndIsr or StopReplica request
+                // is waiting for.
                 self.apply_control_requests(data, env);
             }
             SessionEvent::Answer { user: SessionUser::Broker, ticket, outcome } => {
@@ -228,9 +229,12 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Registers the broker once its controller component is idle, in releases where that component starts first. The
-    /// rest of start-up takes longer than the controller's election and initialization, so the only broker of a cluster
-    /// first sees itself as dead, and elects leaders again after it has registered.
+    /// Registers the broker in ZooKeeper once the controller in the same process is idle. This applies to releases that
+    /// start the controller before the broker registers.
+    ///
+    /// In Kafka, the controller finishes its election and initialization before the broker registers. In a cluster with
+    /// one broker, the controller therefore first sees that broker as dead, and elects leaders again after the
+    /// registration.
     fn register_if_controller_idle(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let waits = self.lifecycle.phase == Phase::Registering && self.lifecycle.registering.is_none();
         if waits && self.lifecycle.controller_started && self.controller.is_at_rest() {
@@ -289,7 +293,8 @@ impl ZooKeeperControl {
         match result {
             Some(Ok(OpResult::Data(_, stat))) => {
                 if stat.ephemeral_owner == self.session.id() {
-                    // This session owns the znode: the create was applied, but its response was lost.
+                    // This ZooKeeper session already owns the broker's znode: ZooKeeper created the znode, but the
+                    // response was lost.
                     self.on_registered(BrokerEpoch(stat.czxid), data, env);
                 } else if !self.lifecycle.is_running() {
                     self.abandon_startup(ExitReason::NodeExists, data, env);

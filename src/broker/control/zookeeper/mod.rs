@@ -102,7 +102,7 @@ impl ZooKeeperControl {
         self.requests.controller_epoch
     }
 
-    /// Returns the last control request that this incarnation of the broker has applied.
+    /// Returns the last request from the controller that the broker has applied since it started.
     pub(in crate::broker) fn carried_out(&self) -> CarriedOut {
         self.requests.last
     }
@@ -245,8 +245,8 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Sets how far each periodic task of the control plane is into its period, as if the broker had been running for a
-    /// long time.
+    /// Shifts the schedules of the control plane's periodic tasks, so that they are out of step with each other, as in
+    /// a broker that has been running for a long time.
     pub(in crate::broker) fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
         self.isr_writer.started = data.replicas.started;

@@ -33,20 +33,20 @@ use crate::rules::{broker_epoch, stop_replica};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// The newest accepted controller epoch, and the queue of control requests.
+/// The newest controller epoch that the broker has accepted, and the queue of requests from the controller.
 #[derive(Clone, Debug)]
 pub struct Control {
     /// The newest controller epoch that the broker has accepted.
     pub controller_epoch: ControllerEpoch,
-    /// The last control request that the broker applied.
+    /// The last request from the controller that the broker has applied.
     pub last: CarriedOut,
     waiting: VecDeque<QueuedRequest>,
 }
 
-/// The last control request that a broker has applied.
+/// The last request from the controller (LeaderAndIsr, StopReplica or UpdateMetadata) that a broker has applied.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct CarriedOut {
-    /// The number of control requests that the broker has applied.
+    /// The number of requests from the controller that the broker has applied.
     pub count: u64,
     /// The broker epoch in the request, if it had one.
     pub meant_for: Option<BrokerEpoch>,
@@ -58,7 +58,8 @@ pub struct CarriedOut {
 struct QueuedRequest {
     reply_to: ReplyTo,
     request: Request,
-    /// The topics whose configs must be read first. `None` until the request is first in the queue.
+    /// The topics whose configs must be read from ZooKeeper before this controller request is applied. `None` until the
+    /// request reaches the head of the queue.
     missing: Option<BTreeSet<Topic>>,
     /// The topics whose configs could not be read because the session expired.
     unread: BTreeSet<Topic>,
@@ -83,8 +84,8 @@ impl Control {
         }
     }
 
-    /// Handles ZooKeeper session expiry. In some releases (`rule`), the first queued control request stops waiting for
-    /// topic configs.
+    /// Handles ZooKeeper session expiry. In some releases, the oldest queued request from the controller then stops
+    /// waiting for topic configs to be read from ZooKeeper.
     pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
         if let Some(QueuedRequest { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
             && !missing.is_empty()
@@ -329,8 +330,8 @@ impl ZooKeeperControl {
             let before = data.replicas.metadata.live();
             data.era.rules.live_brokers.correct(&mut request.live_brokers, before);
             data.replicas.metadata.update(request);
-            // Groups may have been loaded before the first UpdateMetadata. Their tombstones must go to their own
-            // partition.
+            // The group coordinator may have loaded groups before the first UpdateMetadata. It needs the partition
+            // count of `__consumer_offsets` to write each group's tombstones to the correct partition.
             data.count_offsets_partitions();
             data.on_deleted_partitions(&deleted, env);
         }
@@ -338,8 +339,9 @@ impl ZooKeeperControl {
     }
 }
 
-/// Returns whether the request must wait: a replica that it changes is locked for an ISR write (up to 2.6,
-/// `leaderIsrUpdateLock`), or a halting fetcher holds its lock (rule `halting-follower`).
+/// Returns whether a request from the controller must wait for a lock. A partition is locked while its leader writes
+/// the ISR to ZooKeeper (up to 2.6, `leaderIsrUpdateLock`). A replica fetcher holds its own lock while it halts the
+/// broker (rule `halting-follower`).
 fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
     match request {
         Request::LeaderAndIsr(_) | Request::StopReplica(_) if data.fetchers.is_exiting() => true,

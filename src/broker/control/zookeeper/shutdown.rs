@@ -52,7 +52,8 @@ enum Step {
     ClosingSession {
         deadline: Time,
     },
-    /// Deadlock: the shutdown waits for a fetcher that waits for the shutdown (rule `halting-follower`).
+    /// The shutdown is deadlocked: it waits for a replica fetcher thread, which itself waits for the shutdown to finish
+    /// (rule `halting-follower`).
     Hanging,
 }
 

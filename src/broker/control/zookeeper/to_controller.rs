@@ -92,8 +92,8 @@ enum RequestState {
 }
 
 impl ToController {
-    /// Creates a channel to the controller with no pending requests. `part` is the component number in the ids of its
-    /// requests (`CallId::new(part, _)`).
+    /// Creates a channel to the controller with no pending requests. `part` identifies this broker component in request
+    /// ids, so that responses are routed back to it.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> ToController {
         ToController {
             config: Arc::clone(config),
@@ -110,7 +110,8 @@ impl ToController {
         self.retried[ALTER].is_none()
     }
 
-    /// Takes the controller from the metadata cache, unless the channel already has one.
+    /// Sets the channel's target to the controller named in the metadata cache, unless the channel already has a
+    /// target.
     #[inline]
     pub fn on_metadata(&mut self, metadata: &MetadataCache) {
         if self.active.is_none() {
@@ -172,7 +173,8 @@ impl ToController {
             ChannelEvent::Disconnected => {
                 self.links.remove(index);
                 self.send_due(metadata, env);
-                // A ControlledShutdown request may have been waiting for this event in order to reconnect.
+                // A ControlledShutdown request may have been waiting for this connection event before it reconnects to
+                // the controller.
                 let pending = self.shutdown.as_ref().map(|pending| pending.state);
                 if pending == Some(RequestState::Connecting(to)) {
                     self.connect(to, env);
@@ -539,14 +541,14 @@ mod tests {
         assert!(matches!(fixture.answer(call, None), Some(Heard::Altered(_))));
         fixture.alter();
         let call = fixture.effects().1.expect("the connection is open");
-        // NOT_CONTROLLER for one partition is enough to drop the controller.
+        // NOT_CONTROLLER for a single partition is enough to make the channel forget its cached controller.
         let partitions = vec![(TopicPartition::new("t", 0), Err(KafkaError::NotController))];
         let response = AlterPartitionResponse { error: None, partitions };
         assert_eq!(fixture.to_controller.on_answer(call, Ok(response.into()), &mut fixture.env.env()), None);
         assert_eq!(fixture.effects().0, "disconnect 2");
         fixture.wake();
         assert_eq!(fixture.effects().0, "connect 3");
-        // The connection fails, so the channel takes the current controller from the cache.
+        // The connection fails, so the channel looks up the current controller in the metadata cache.
         fixture.controller_is(1);
         fixture.channel(3, ChannelEvent::Failed);
         fixture.wake();

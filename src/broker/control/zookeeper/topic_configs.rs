@@ -52,8 +52,8 @@ impl ConfigRepository for TopicConfigs {
 pub struct TopicRead {
     /// The topic whose config was read.
     pub topic: Topic,
-    /// Whether a change notification named the topic and its own config enables unclean leader election. The controller
-    /// must be informed of that.
+    /// Whether the config was read because of a change notification and has a topic-level override that enables unclean
+    /// leader election. If so, the controller must be notified.
     pub unclean_announced: bool,
 }
 
@@ -184,7 +184,7 @@ impl TopicConfigs {
                 Ok(OpResult::Data(ZnodeData::Config(settings), _)) => {
                     settings.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
                 }
-                // The topic stays in `wanted` and is read in the next session.
+                // The ZooKeeper session has expired. The topic's config is read again in the next session.
                 Err(ZkError::SessionExpired) => continue,
                 _ => Vec::new(),
             };

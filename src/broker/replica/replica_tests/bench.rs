@@ -168,7 +168,8 @@ impl Bench {
         self.send_version(request, version)
     }
 
-    /// Tells the replica manager that the current input is handled, so that later changes count separately.
+    /// Tells the replica manager that the current event has been handled, so that it attributes later replica changes
+    /// to the next event.
     fn end_step(&mut self) {
         self.manager.end_step(&self.test.env());
         self.test.marks.clear();

@@ -185,7 +185,7 @@ fn a_silent_follower_that_is_caught_up_stays_in_the_isr_from_2_1_on() {
 
 #[test]
 fn from_2_7_on_an_isr_change_goes_to_the_controller_without_blocking() {
-    // In 2.7 to 3.0 the high watermark waits for the next append (KAFKA-13091).
+    // In 2.7 to 3.0, the high watermark does not advance after an ISR shrink until the next append (KAFKA-13091).
     for (release, at_once) in [("2.8.2", false), ("3.0.2", false), ("3.1.2", true)] {
         let (mut broker, first) = waiting(release);
         broker.pass(15_000);
