@@ -112,7 +112,8 @@ impl AddPartitions {
             return refuse(KafkaError::InvalidTopic, "The topic is queued for deletion.");
         }
         if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
-            // Kafka returns REASSIGNMENT_IN_PROGRESS, a code that `KafkaError` does not have.
+            // Kafka returns the error code REASSIGNMENT_IN_PROGRESS here, which the simulator's `KafkaError` does not
+            // have.
             let message = format!("A partition reassignment is in progress for the topic '{}'.", self.topic);
             return refuse(KafkaError::InvalidRequest, message);
         }

@@ -50,7 +50,8 @@ use topic_config::AlterTopicConfig;
 
 /// The ZooKeeper session timeout of the admin tools.
 const SESSION_TIMEOUT: Micros = Micros::from_millis(30_000);
-/// The component number in the request ids (`CallId`) of the operator's ZooKeeper session. The network client uses 0.
+/// The number that marks a request id (`CallId`) as belonging to the operator's ZooKeeper session. Requests to brokers
+/// use 0.
 const SESSION: u8 = 1;
 
 /// The node that runs an operator's admin commands, one at a time.
@@ -199,8 +200,8 @@ impl Tool {
 }
 
 impl Operator {
-    /// Shifts the periodic ping of the operator's ZooKeeper session by `phase`, so that sessions do not all ping at
-    /// the same time.
+    /// Shifts the periodic ping of the operator's ZooKeeper session by the delay that `phase` returns, so that
+    /// sessions do not all ping at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
     }

@@ -114,8 +114,8 @@ fn chain(
     let mut racks = BTreeSet::from([&ring[first].rack]);
     let mut step = 0;
     while chosen.len() < replicas {
-        // A follower's distance from the first replica is between 1 and `ring.len() - 1`, so the first broker is never
-        // chosen again.
+        // In the circular broker list `ring`, a follower is between 1 and `ring.len() - 1` positions after the first
+        // replica, so the first replica's broker is never chosen again.
         let broker = &ring[(first + 1 + (distance + step) % (ring.len() - 1)) % ring.len()];
         step += 1;
         let rack_is_due = !racks.contains(&broker.rack) || racks.len() == rack_count;

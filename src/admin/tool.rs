@@ -162,7 +162,8 @@ impl WriteConfig {
         Next::Ask(vec![op])
     }
 
-    /// Handles the result of writing a topic's config znode. Returns false if the caller must try the next write.
+    /// Handles the result of writing a topic's config znode. Returns false if the write must be retried, as a create
+    /// instead of an update or the reverse.
     pub fn is_written(&mut self, outcome: Outcome) -> Result<bool, OperatorError> {
         match only(outcome) {
             Ok(_) => Ok(true),

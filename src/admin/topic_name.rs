@@ -21,7 +21,8 @@ fn is_legal(letter: char) -> bool {
 /// Rejects a name that is invalid or reserved for a new topic.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
     if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
-        // Up to 3.8.0 Kafka returns TOPIC_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
+        // Up to 3.8.0 Kafka returns the error code TOPIC_AUTHORIZATION_FAILED here, which the simulator's `KafkaError`
+        // does not have.
         return refuse(
             KafkaError::InvalidRequest,
             format!("Creation of internal topic {name} is prohibited."),

@@ -1,5 +1,5 @@
-//! What a client is waiting for. This only explains stalls in the printed story of a run, and has no effect on the
-//! client's behaviour.
+//! What a client is waiting for. The simulator prints this to explain why a client makes no progress. It has no effect
+//! on the client's behaviour.
 
 use crate::ids::{CallId, NodeId, Topic, TopicPartition};
 
@@ -23,7 +23,8 @@ pub enum Awaited {
     Coordinator,
     /// The client is waiting for the ApiVersions response of a broker that has accepted its connection.
     Versions(NodeId),
-    /// The client is waiting for partition metadata whose leader epoch is at least the last epoch that it has seen.
+    /// The client is waiting for partition metadata whose leader epoch is not older than the newest one that it has
+    /// seen.
     Epoch(TopicPartition),
     /// The consumer is waiting for an offset commit that must complete before it rejoins its group.
     Commit,

@@ -32,7 +32,8 @@ impl Default for FetchSessionHandler {
 }
 
 impl FetchSessionHandler {
-    /// Whether the session has partitions, which must be removed from it if the fetcher has nothing to fetch.
+    /// Whether the fetch session still has partitions. If so, a fetcher with nothing left to fetch must send one more
+    /// request to remove them.
     pub fn is_open(&self) -> bool {
         !self.next.is_full() && !self.partitions.is_empty()
     }

@@ -24,9 +24,10 @@ pub(super) struct IdleTopics {
 /// When a producer forgets the metadata of one unused topic.
 #[derive(Copy, Clone, Debug)]
 enum Expiry {
-    /// The topic's idle time has not started yet. It starts with the next Metadata response.
+    /// The topic's idle timer has not started yet. It starts with the next Metadata response.
     NotStarted,
-    /// The topic's metadata expires at this time, but not with the first Metadata response after the topic was added.
+    /// The topic was just added to the producer's metadata. The first Metadata response never expires it. A later
+    /// response does, if it arrives at or after this time.
     NewUntil(Time),
     /// The topic's metadata expires with the first Metadata response at or after this time.
     At(Time),

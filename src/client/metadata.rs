@@ -54,7 +54,8 @@ struct KnownPartition {
     leader: Option<BrokerId>,
     /// The leader epoch of `leader`.
     epoch: Option<LeaderEpoch>,
-    /// The newest leader epoch seen in any response. If it is newer than `epoch`, `leader` is stale and is not used.
+    /// The partition's newest leader epoch that the client has seen in any response. If it is newer than the cached
+    /// leader's epoch, the client does not use the cached leader.
     seen: Option<LeaderEpoch>,
     /// Whether the last Metadata response for the partition was ignored because its leader epoch was stale.
     is_doubted: bool,
@@ -92,7 +93,7 @@ pub struct Metadata {
     requested: bool,
     /// Whether a topic has been added since the last Metadata request.
     new_topics: bool,
-    /// The end of the metadata back-off. Only a new topic causes an earlier request.
+    /// The end of the metadata back-off. The client requests metadata before this time only if it needs a new topic.
     not_before: Time,
     /// The time at which the metadata reaches `metadata.max.age.ms`.
     expires_at: Time,
@@ -100,7 +101,8 @@ pub struct Metadata {
     failures: u32,
     /// A counter that increases whenever the metadata is replaced.
     version: u64,
-    /// How much earlier than `metadata.max.age.ms` the next Metadata response expires. Set by `shift_phases`.
+    /// How much earlier than `metadata.max.age.ms` the metadata from the next response expires, so that clients do not
+    /// all refresh at the same time.
     ahead: Micros,
 }
 
@@ -138,8 +140,8 @@ impl Metadata {
         self.awaits_topics = awaits;
     }
 
-    /// Shifts the periodic metadata refresh, so that clients do not all refresh at the same time. The current
-    /// metadata, or else the first response, expires earlier by `phase`.
+    /// Shifts the periodic metadata refresh, so that clients do not all refresh at the same time. The current metadata
+    /// expires earlier by the duration that `phase` returns. If there is no metadata yet, the first response does.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let age = phase(Periodic::Metadata, self.max_age);
         match self.expires_at {

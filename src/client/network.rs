@@ -84,8 +84,8 @@ macro_rules! settings_of {
 settings_of!(ProducerConfig, ConsumerConfig);
 
 impl ClientSettings {
-    /// Adjusts the connection setup timeout as the release-dependent rule `setup-timeout` says, even if the release has
-    /// no such setting.
+    /// Enables or disables the connection setup timeout according to rule `setup-timeout`. If the rule enables the
+    /// timeout in a Kafka release that lacks the setting, the default of 10 to 30 seconds applies.
     pub fn by_rules(self, rules: &Rules) -> ClientSettings {
         let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
         let connection_setup =
@@ -145,8 +145,8 @@ pub struct NetworkClient {
     /// Identifies this network client among the components of its node that send requests. Included in every `CallId`.
     part: u8,
     calls: u64,
-    /// Requests that were lost with their connection and that the caller has not collected yet, each with whether a
-    /// timeout closed the connection.
+    /// The requests that failed because their connection closed, and that the caller has not collected yet. The flag is
+    /// true if the client closed the connection because of a timeout.
     lost: VecDeque<(CallId, bool)>,
 }
 
@@ -258,8 +258,8 @@ impl NetworkClient {
         gives_up.min(self.next_timer(now))
     }
 
-    /// Returns when a producer's sender thread must next call [`Self::poll`]. Unlike [`Self::deadline`], this may be
-    /// after the connection setup timeout.
+    /// Returns when a producer's sender thread must next call [`Self::poll`]. In some releases the sender does not wake
+    /// up for the connection setup timeout, so this can be later than [`Self::deadline`].
     pub fn deadline_of_sender(&self, now: Time) -> Time {
         let sleeps = || !self.era.rules.setup_timeout.wakes(self.metadata.due_at() <= now);
         let looks_at = |connection: &Connection| match connection.is_connecting() && sleeps() {
@@ -485,9 +485,10 @@ impl NetworkClient {
             self.metadata_call = None;
         }
         self.metadata.request_update();
-        // The metadata back-off starts at twice the reconnect back-off. While it grows, a broker can be tried whenever
-        // an update is due, so the client does not rebootstrap. Once it stops growing, random jitter decides whether
-        // Kafka's client rebootstraps; the simulated client always does.
+        // A client rebootstraps when a metadata update is due and every known broker is in its reconnect back-off. The
+        // metadata back-off starts at twice the reconnect back-off, so while it is still growing, a broker is always
+        // available for the update. Once it reaches its maximum, random jitter decides whether Kafka's client
+        // rebootstraps. The simulated client then always does.
         let delays_rebootstrap = self.settings.rebootstraps
             && channel == Channel::Data
             && self.metadata.back_off_is_growing()

@@ -39,7 +39,7 @@ pub enum Doing {
     },
     /// The application thread is inside `commitSync`.
     Commits {
-        /// Whether the thread processes records after the commit.
+        /// Whether the application thread processes the polled records after `commitSync` returns.
         works_then: bool,
     },
     /// The application thread is inside the consumer's `close`, which commits offsets first.
@@ -61,7 +61,8 @@ pub struct Application {
     owes_commit: bool,
     /// Whether the application has been told to stop calling `poll`.
     has_stopped_polling: bool,
-    /// Whether the application has called the consumer's `poll` since [`Self::begins_to_poll`] last cleared this flag.
+    /// Whether the application has made a call to the consumer's `poll` that [`Self::begins_to_poll`] has not reported
+    /// yet.
     has_called: bool,
 }
 
@@ -92,7 +93,7 @@ impl Application {
         self.doing = Doing::Polls { until: now + POLL_TIMEOUT };
     }
 
-    /// Returns whether the application has called `poll` since the last call of this method.
+    /// Returns whether the application has called the consumer's `poll` after the previous call of this method.
     pub fn begins_to_poll(&mut self) -> bool {
         std::mem::take(&mut self.has_called)
     }
@@ -122,7 +123,8 @@ impl Application {
         self.work.add(portion);
     }
 
-    /// Handles the return of `poll` with records. Returns whether the application commits before it processes them.
+    /// Called when the consumer's `poll` returns records. Returns whether the application commits their offsets before
+    /// it processes them.
     pub fn on_records(&mut self, now: Time) -> bool {
         if self.processing.commits == Commits::BeforeWork {
             self.doing = Doing::Commits { works_then: true };
@@ -141,7 +143,8 @@ impl Application {
         }
     }
 
-    /// Changes how the application processes records, including the fetched records that it has not started on.
+    /// Changes how the application processes records. The change also applies to polled records whose processing has
+    /// not started.
     pub fn change(&mut self, processing: Processing, now: Time) {
         self.processing = processing;
         if let Doing::Works { .. } = self.doing {
@@ -172,13 +175,14 @@ impl Application {
         matches!(self.processing.commits, Commits::AfterWork | Commits::AfterWorkAsync)
     }
 
-    /// Returns the offset of the first unprocessed record, if that limits the application's manual commit.
+    /// Returns the offset of the partition's first unprocessed record, if the application must not commit beyond that
+    /// offset.
     pub fn commits_up_to(&self, partition: TopicPartition) -> Option<Offset> {
         self.work.first_undone(partition).filter(|_| self.commits_when_done())
     }
 
-    /// Handles the end of processing, or an empty `poll`. Returns the commit mode if the application commits now;
-    /// otherwise it polls again.
+    /// Called when the application has processed its records, or when `poll` has returned none. Returns the commit mode
+    /// if the application commits now. Otherwise the application polls again.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
         if std::mem::take(&mut self.owes_commit) {
             self.doing = Doing::Commits { works_then: false };

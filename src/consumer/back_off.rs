@@ -10,10 +10,11 @@ use super::application::Doing;
 use crate::node::Env;
 use crate::time::Time;
 
-/// The numbers of consecutive failures, from which a member computes its back-offs.
+/// A group member's counts of consecutive failed requests, from which it computes its retry back-offs.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct Attempts {
-    /// The deadline of the `poll`, `commitSync` or `close` call whose failed requests `in_call` counts.
+    /// The deadline of the current `poll`, `commitSync` or `close` call. When the deadline changes, a new call has
+    /// started, and the failure counts in `in_call` are reset.
     call_ends: Time,
     in_call: [u32; 2],
     pub heartbeats: u32,

@@ -35,8 +35,8 @@ use crate::time::{Micros, Time};
 pub(super) struct AutoCommit {
     interval: Micros,
     due_at: Time,
-    /// When the auto-commit timer was last updated. `poll` blocks for the time that remained at that update, however
-    /// long ago it was.
+    /// The time at which the auto-commit timer was last updated. `poll` computes how long it may block from this time,
+    /// not from the current time.
     seen_at: Time,
 }
 
@@ -50,7 +50,7 @@ impl AutoCommit {
         *self = AutoCommit::new(self.interval, now);
     }
 
-    /// Makes the next auto-commit due earlier by `by`.
+    /// Moves the next auto-commit earlier by the duration `by`.
     pub(super) fn advance(&mut self, by: Micros) {
         self.due_at = self.due_at - by;
     }
@@ -217,7 +217,7 @@ impl Consumer {
         self.end_commit(sent, Err(thrown), env);
     }
 
-    /// Handles a commit whose outcome is unknown because the coordinator was lost.
+    /// Handles an offset commit whose outcome is unknown because the connection to the coordinator was lost.
     pub(super) fn on_commit_lost(&mut self, sent: PendingCommit, env: &mut Env<'_>) {
         self.try_again(sent, CommitError::Disconnected, env);
     }

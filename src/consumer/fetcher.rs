@@ -42,7 +42,7 @@ enum ReadReplica {
     From(Leader),
     /// The partition's leader is unknown, so a metadata update is needed.
     Unknown,
-    /// The partition is not being fetched at the moment.
+    /// The consumer does not fetch the partition from any replica at the moment.
     Nobody,
 }
 
@@ -63,8 +63,9 @@ impl Consumer {
                 ReadReplica::From(_) | ReadReplica::Nobody => {}
                 ReadReplica::Unknown => unknown = true,
             }
-            // `read_replica` clears a preferred read replica that is missing from the metadata. The leader will name it
-            // again and return no records, until the consumer has refreshed its metadata (KAFKA-14379).
+            // `read_replica` clears a preferred read replica that is missing from the consumer's metadata. Until the
+            // consumer refreshes its metadata, the leader keeps naming that replica and returns no records
+            // (KAFKA-14379).
             unknown |= refreshes_metadata && had_preferred_replica && assigned.preferred_replica.is_none();
         }
         if unknown {
@@ -227,7 +228,8 @@ impl Consumer {
                 from = until.offset;
             }
         } else if let Some(next) = next.filter(|next| next.offset > position.offset) {
-            // Only the position changes, not the kind of fetch state, so the partition's in-flight requests stay valid.
+            // The partition stays in the `Fetching` state and only its position changes, so its in-flight requests stay
+            // valid.
             assigned.state = FetchState::Fetching(next);
             while let Some((batches, last)) = isolation.take_next(&mut fetched.records) {
                 let is_last = fetched.records.is_empty();

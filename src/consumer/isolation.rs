@@ -29,9 +29,9 @@ impl Isolation {
         Isolation { aborted, left_out: Vec::new() }
     }
 
-    /// Removes from `batches` the next consecutive batches that the application may see (possibly none), and the
-    /// aborted or control batches that follow them. Returns the visible batches and the header of the last removed
-    /// batch.
+    /// Removes from the front of `batches` the consecutive batches that the application may see (possibly none). Also
+    /// removes the aborted or control batches that follow them. Returns the visible batches and the header of the last
+    /// removed batch.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
         let given = batches.iter().take_while(|batch| self.gives(batch)).count();
         let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();

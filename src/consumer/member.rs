@@ -38,7 +38,7 @@ pub struct Member {
     /// The application that polls this consumer.
     pub application: Application,
     pub(super) auto_commit: Option<AutoCommit>,
-    /// How much earlier than usual the first auto-commit is due.
+    /// How much earlier than `auto.commit.interval.ms` the consumer's first auto-commit is due.
     commits_ahead: Micros,
     /// The progress of the commit that precedes a rejoin.
     pub(super) before_join: BeforeJoin,
@@ -50,7 +50,7 @@ pub struct Member {
     pub(super) commit_until: Time,
     /// The deadline of the commit that precedes a rejoin.
     pub(super) before_join_until: Time,
-    /// Records that were fetched and not returned yet.
+    /// The fetched records that `poll` has not returned to the application yet.
     pub(super) held: VecDeque<Held>,
     outbox: VecDeque<(Request, RequestPurpose)>,
     calls: Vec<(CallId, RequestPurpose)>,
@@ -85,7 +85,8 @@ pub(super) enum RequestPurpose {
     Positions(i32),
     /// An OffsetCommit request.
     Commit(PendingCommit),
-    /// A request whose response is ignored, for example because the consumer has subscribed again since.
+    /// A request whose response the consumer ignores, for example because it subscribed again after it sent the
+    /// request.
     Former,
 }
 
@@ -291,7 +292,7 @@ impl Consumer {
                 self.client.metadata.want_matching(pattern);
                 self.subscribe(self.client.metadata.matching().unwrap_or_default(), env);
             }
-            // The command is ignored, because the consumer has not subscribed since it started.
+            // The command is ignored, because the consumer has not subscribed to any topic yet.
             _ if self.member.is_none() => {}
             MemberCommand::Pause(partitions, paused) => {
                 let own = self.subscriptions.partitions.iter_mut();
@@ -305,8 +306,8 @@ impl Consumer {
         }
     }
 
-    /// Whether a group leader requests metadata for topics that it subscribes to but that are not yet in its group's
-    /// subscription.
+    /// Whether a group leader also requests metadata for its own newly subscribed topics, before they are part of the
+    /// group's subscription.
     fn asks_for_own_topics(&self) -> bool {
         self.era.rules.new_subscription.asks_for_own(self.config.group.auto_commit)
     }

@@ -72,7 +72,8 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// Whether a member may move from this state of the group protocol to `target`. An error can end any state.
+    /// Whether a member may move from this state of the group protocol to `target`. An error can move it from any state
+    /// to `Unjoined`.
     fn is_transition_valid(self, target: Phase) -> bool {
         match target {
             Phase::Unjoined => true,
@@ -121,7 +122,7 @@ pub struct Membership {
     heartbeat_at: Time,
     session_ends_at: Time,
     poll_ends_at: Time,
-    /// How much earlier than usual the first heartbeat after joining is due.
+    /// How much earlier than `heartbeat.interval.ms` the member's first heartbeat after joining is due.
     ahead: Micros,
     assigned: Vec<TopicPartition>,
     /// The partitions that the member owned before it started to rejoin.
@@ -187,7 +188,7 @@ impl Membership {
         self.is_alone
     }
 
-    /// Makes the first heartbeat after joining due earlier by `by`.
+    /// Moves the member's first heartbeat after joining earlier by the duration `by`.
     pub fn begin_ahead(&mut self, by: Micros) {
         self.ahead = by;
     }
@@ -221,7 +222,8 @@ impl Membership {
         !self.is_alone && (self.rejoin_needed || self.topics_differ || self.joined != self.topics)
     }
 
-    /// Whether the next [`Self::poll`] revokes partitions and sends JoinGroup. This is the last chance to commit.
+    /// Whether the member's next [`Self::poll`] will revoke its partitions and send JoinGroup. If so, the member must
+    /// commit its offsets now.
     pub fn is_about_to_join(&self, now: Time) -> bool {
         let is_free = self.waiting.is_none_or(|waiting| waiting == Waiting::Lost);
         let may_ask = is_free && now >= self.not_before && self.coordinator.is_some();
@@ -314,8 +316,8 @@ impl Membership {
         }
     }
 
-    /// Reacts to a rejected offset commit as `then` says. The release-dependent rule `failed-commit` selects the
-    /// reaction.
+    /// Applies the member's reaction `then` to a rejected offset commit. The reaction depends on the Kafka release
+    /// (rule `failed-commit`).
     pub fn on_failed_commit(&mut self, then: Then, refused: Option<KafkaError>) {
         match then {
             Then::Nothing => {}
@@ -357,8 +359,8 @@ impl Membership {
         request
     }
 
-    /// Whether auto-commit is stuck: the consumer knows no coordinator, and in its release auto-commit never looks one
-    /// up.
+    /// Whether auto-commit cannot succeed: the consumer does not know its coordinator, and in its Kafka release
+    /// auto-commit never sends FindCoordinator.
     pub fn never_commits(&self) -> bool {
         let rule = self.era.rules.lone_coordinator;
         self.is_alone && self.coordinator.is_none() && !rule.looks(false)

@@ -61,15 +61,16 @@ use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 pub struct Consumer {
     config: ConsumerConfig,
     rule: PositionValidation,
-    /// The bug that is deliberately planted in this client to test the simulator's checkers, if any (rule `planted`).
+    /// The bug that is deliberately injected into this consumer to test that the simulator detects it, if any (rule
+    /// `planted`).
     planted: Planted,
     retry: ExponentialBackoff,
     client: NetworkClient,
     subscriptions: Subscriptions,
     calls: Vec<PendingCall>,
-    /// The version of the metadata that positions were last compared with.
+    /// The metadata version at which the consumer last checked its positions for leader changes.
     metadata_seen: u64,
-    /// The version of the metadata that a member's subscription was last compared with.
+    /// The metadata version at which a group member last checked its subscribed topics for changes.
     topics_seen: u64,
     wake_at: Time,
     /// The time at which a ListOffsets request that is waiting for its connection expires.
@@ -85,7 +86,7 @@ pub struct Consumer {
     processing: Processing,
     /// The group state, once the consumer has subscribed or, with a `group.id`, has been assigned partitions.
     member: Option<Box<Member>>,
-    /// How much earlier than usual a member's first heartbeat and first auto-commit are due.
+    /// How much earlier than their configured intervals a group member's first heartbeat and first auto-commit are due.
     ahead: (Micros, Micros),
 }
 
@@ -139,8 +140,9 @@ impl Consumer {
         }
     }
 
-    /// Shifts the consumer's periodic timers by `phase`, so that clients do not all act at the same time: the metadata
-    /// refresh, and once it subscribes also its heartbeats and auto-commits.
+    /// Shifts the consumer's periodic timers by the delays that `phase` returns, so that clients do not all act at the
+    /// same time. This applies to the metadata refresh and, once the consumer subscribes, to heartbeats and
+    /// auto-commits.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
         let group = &self.config.group;
@@ -165,7 +167,8 @@ impl Consumer {
         self.client.metadata.due_at()
     }
 
-    /// Returns what the consumer is waiting for, so that the printed story of a run can explain a stall.
+    /// Returns what the consumer is waiting for. The simulator prints this to explain why the consumer makes no
+    /// progress.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| Awaited::Answer { from, call, written: None };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
@@ -201,7 +204,8 @@ impl Consumer {
         assigned.position().map(|position| position.offset)
     }
 
-    /// Returns a partition's position, and the number of consecutive fetches from it that were lost by a disconnect.
+    /// Returns the consumer's position in a partition, and how many consecutive fetches at that position failed because
+    /// of a disconnect.
     pub fn lost_fetches(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
         let mut all = self.subscriptions.partitions.iter();
         let assigned = all.find(|assigned| assigned.partition == partition)?;
@@ -242,8 +246,9 @@ impl Consumer {
         }
     }
 
-    /// Returns the leaders to send a request to: those of the partitions whose fetch state satisfies `waits` and that
-    /// are not in a back-off. Also returns when the next back-off ends. Requests metadata if a leader is unknown.
+    /// Returns the leaders of the partitions whose fetch state satisfies the predicate `waits`, skipping partitions
+    /// that are in a retry back-off. Also returns when the next back-off ends. Requests a metadata update if a leader
+    /// is unknown.
     fn find_targets(
         &mut self,
         waits: impl Fn(&FetchState) -> bool,

@@ -81,8 +81,8 @@ impl Consumer {
             self.member_mut().membership.on_metadata(&topics);
             self.topics_seen = self.client.metadata.version();
         }
-        // `poll` validates positions only after it has committed offsets, so the commit includes the partitions of a
-        // deleted topic.
+        // Kafka's `poll` validates positions only after the commit before a rejoin. That commit therefore still
+        // includes the partitions of a deleted topic.
         let is_synchronous = self.era.rules.commit_before_joining.is_synchronous();
         let member = self.member_mut();
         let commits_next = member.auto_commit.is_some() && member.membership.is_about_to_join(now);
@@ -193,8 +193,8 @@ impl Consumer {
         }
         let commits_first = member.auto_commit.is_some() && member.membership.is_about_to_join(env.now);
         if commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again) {
-            // The coordinator handles one request per connection at a time, so more commits in flight would only queue
-            // up.
+            // The coordinator handles one request per connection at a time, so a further OffsetCommit request would
+            // only wait for the one in flight.
             let is_pending = meanwhile.commits_again && member.has_pending(Commit::BeforeJoin);
             let is_sent = is_pending || self.commit(Commit::BeforeJoin, env);
             if is_sent && meanwhile.commits_again {

@@ -21,18 +21,20 @@ use crate::ids::{Topic, TopicPartition};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use bytes::Bytes;
 
-/// The newest consumer protocol version from each release on, in ascending order. 3.4 added both versions 2 and 3.
+/// The newest consumer protocol version that each Kafka release supports, in ascending order of release. Kafka 3.4
+/// added both versions 2 and 3.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 0), (Release::new(2, 4, 0), 1), (Release::new(3, 4, 0), 3)];
 
 /// How a release orders topics and partitions in encoded subscriptions and assignments.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Order {
-    /// Topics are grouped in the iteration order of Java's `HashMap`.
+    /// Encoded subscriptions and assignments list topics in the iteration order of Java's `HashMap`.
     OfMaps,
     /// Subscriptions are sorted, so that equal ones have equal bytes (KAFKA-12898). Assignments use `HashMap` order.
     Sorted,
-    /// Subscriptions are sorted, and assignments list topics in the order in which the assignor first named them.
+    /// Encoded subscriptions are sorted. Encoded assignments list topics in the order in which they first appear in the
+    /// assignor's result.
     AsNamed,
 }
 

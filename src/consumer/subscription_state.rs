@@ -79,7 +79,7 @@ pub struct AssignedPartition {
     pub asked: Option<CallId>,
     /// The in-flight fetches and their fetch offsets. There is at most one per broker, and rarely more than one.
     pub fetches: Vec<(CallId, Offset)>,
-    /// The number of fetches from the current position that were lost by a disconnect since the last response.
+    /// The number of consecutive fetches at the current position that failed because of a disconnect.
     pub in_vain: u32,
     /// The end of the back-off for the next ListOffsets or OffsetsForLeaderEpoch request.
     pub not_before: Time,
@@ -237,7 +237,8 @@ impl Subscriptions {
         self.partitions.iter_mut().find(|assigned| assigned.partition == partition)
     }
 
-    /// Resets the count of lost fetches for all partitions of a fetch that got a response, even an empty one.
+    /// Resets the count of consecutive disconnected fetches for every partition of a fetch that got a response, even an
+    /// empty one.
     pub fn fetch_answered(&mut self, call: CallId) {
         for assigned in &mut self.partitions {
             if assigned.fetches.iter().any(|(fetch, _)| *fetch == call) {
@@ -246,7 +247,8 @@ impl Subscriptions {
         }
     }
 
-    /// Records a fetch that was lost by a disconnect. If `gives_up`, also clears the preferred read replicas.
+    /// Counts a fetch that failed because of a disconnect. If `gives_up` is true, also clears the preferred read
+    /// replicas of its partitions.
     pub fn fetch_lost(&mut self, call: CallId, gives_up: bool) {
         for assigned in &mut self.partitions {
             let lost = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);

@@ -94,8 +94,8 @@ fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
     bench.answer(sent, FetchResponse::of(partitions));
 }
 
-/// Returns the partition, start offset and new position of each range of records that `poll` has returned since the
-/// last call.
+/// Returns the partition, start offset and new position of each range of records that `poll` has returned after the
+/// previous call of this function.
 fn polled(bench: &mut ConsumerBench) -> Vec<(i32, i64, i64)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Polled { partition, from, position, .. } => (partition.partition, from.0, position.0),

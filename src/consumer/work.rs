@@ -34,7 +34,8 @@ impl Work {
         }
     }
 
-    /// Gives each idle application thread its next record at time `at`. Processing a record takes the duration `each`.
+    /// Gives each idle application thread its next record at time `at`. `each` is the time that processing one record
+    /// takes.
     pub fn begin(&mut self, at: Time, each: Micros, threads: usize) {
         while self.busy.len() < threads {
             let Some(portion) = self.waits.front_mut() else { return };
@@ -81,8 +82,8 @@ impl Work {
         self.first_done().map_or(Time::NEVER, |index| self.busy[index].until)
     }
 
-    /// Returns when a single thread finishes processing all records, if each record that it has not started takes the
-    /// duration `each`.
+    /// Returns when a single application thread will finish processing all polled records. `each` is the processing
+    /// time of each record that the thread has not started yet.
     pub fn ends_at(&self, now: Time, each: Micros) -> Time {
         let begun = self.busy.iter().map(|busy| busy.until).max().unwrap_or(now);
         let left: i64 = self.waits.iter().map(|portion| portion.to - portion.from).sum();

@@ -29,7 +29,8 @@ use crate::messages::{Request, Response};
 pub(super) enum AdminStep {
     /// Start to handle the admin request.
     Begin(Request),
-    /// Check the result of the election for these partitions. Holds the first earlier error, if there was one.
+    /// Check the result of the leader election for these partitions. Also holds the first error that the request hit
+    /// before the election, if any.
     Elected(Vec<TopicPartition>, Option<OperatorError>),
     /// Send the response to the admin request.
     Answer(Response),

@@ -54,8 +54,8 @@ pub(super) enum BrokerStep {
     Failed(Vec<BrokerId>),
     /// Run `onReplicasBecomeOffline` for these replicas, after the failure of these brokers.
     BecomeOffline(Vec<PartitionAndReplica>, Vec<BrokerId>),
-    /// Send UpdateMetadata after a broker failure if no earlier step has sent it. Holds the failure's effects and the
-    /// partitions that needed an election.
+    /// Send UpdateMetadata after a broker failure, unless the controller has already sent it while handling that
+    /// failure. Holds what the failure affected, and the partitions that needed a leader election.
     SendMetadataAfterFailure(Damage, Vec<TopicPartition>),
     /// Handle a broker's report of which of its replicas are in offline log directories.
     LogDirsAnswered {

@@ -58,8 +58,8 @@ struct Submission {
     form: Form,
     ops: Vec<Op>,
     ticket: Ticket,
-    /// The indexes of the ZooKeeper operations that the request `ticket` covers. A subset, if only some were retried in
-    /// a new session.
+    /// The indexes of the ZooKeeper operations that were sent in the request `ticket`. If the request is a retry in a
+    /// new session, these are only the operations that were retried.
     asked: Vec<usize>,
     results: Vec<Option<Result<OpResult, ZkError>>>,
 }
@@ -124,7 +124,7 @@ impl PendingCall {
 
     /// Returns the status of the pending ZooKeeper operations, with their results if all have completed.
     pub fn answers(&self) -> Answers {
-        // ZooKeeper responds in order, so a search from the end finds a missing result immediately.
+        // ZooKeeper responds in order, so if any result is still missing, the last one is. Search from the end.
         let results = || self.submissions.iter().rev().flat_map(|submission| submission.results.iter().rev());
         if results().any(Option::is_none) {
             return Answers::Open;

@@ -53,7 +53,8 @@ pub(super) struct Channels {
     connect_timeout: Micros,
     request_timeout: Micros,
     brokers: BTreeMap<BrokerId, BrokerChannel>,
-    /// The earliest deadline of any connection. Cached, because it is read after every broker step and rarely changes.
+    /// The earliest deadline of any of the controller's broker connections. Cached, because the simulator reads it
+    /// after every event on the broker and it rarely changes.
     earliest: Option<Time>,
 }
 

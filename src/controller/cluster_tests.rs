@@ -188,8 +188,8 @@ fn a_controller_whose_session_expires_is_replaced_and_resigns() {
 
 #[test]
 fn controller_and_leader_die_together() {
-    // Each row has a release and two states observed on real clusters: of the partition that broker 1 led, and of the
-    // partition that it followed.
+    // Each row has a Kafka release and two partition states that were observed on real clusters: one for the partition
+    // that broker 1 led, and one for the partition that broker 1 followed.
     for (era, led, followed) in [
         ("0.10.2", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),
         ("1.1", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),

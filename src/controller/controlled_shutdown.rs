@@ -77,7 +77,8 @@ impl KafkaController {
     fn validate_shutdown(&self, request: &ControlledShutdownRequest) -> Result<(), KafkaError> {
         match (self.context.brokers.get(&request.broker), request.broker_epoch) {
             (None, None) => Err(KafkaError::BrokerNotAvailable),
-            // Kafka's lookup of the broker epoch throws before the check for BROKER_NOT_AVAILABLE runs (KIP-380).
+            // For an unregistered broker, Kafka's lookup of the broker epoch throws an exception, so the broker gets
+            // UNKNOWN_SERVER_ERROR instead of BROKER_NOT_AVAILABLE (KIP-380).
             (None, Some(_)) => Err(KafkaError::UnknownServerError),
             (Some(live), asked) => {
                 broker_epoch::validate_shutdown(self.era.rules.broker_epoch, live.epoch, asked)

@@ -82,7 +82,8 @@ impl Strategy {
         }
     }
 
-    /// Returns whether the election needs the topic's `unclean.leader.election.enable`, as no ISR member is online.
+    /// Returns whether the election depends on the topic's `unclean.leader.election.enable`, which can happen only when
+    /// no ISR member is online.
     pub fn asks_for_unclean_setting(self, isr: &[BrokerId], online: &[BrokerId]) -> bool {
         self == Strategy::Offline && !isr.iter().any(|member| online.contains(member))
     }

@@ -29,7 +29,8 @@ use crate::node::{Disconnected, Env};
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::{Outcome, Ticket};
 
-// The implementations of the public methods. They use ZooKeeper only through `Submit`, which tests can replace.
+// The implementations of `KafkaController`'s public methods. They access ZooKeeper only through the `Submit` trait, so
+// that tests can use a fake ZooKeeper.
 impl KafkaController {
     pub(super) fn is_active(&self) -> bool {
         self.active_controller == Some(self.id)
@@ -110,7 +111,8 @@ impl KafkaController {
         loop {
             if let Some(pending_call) = &self.pending_call {
                 match pending_call.answers() {
-                    // Wait for more results, or for a new session (see `session_expired` and `new_session`).
+                    // The controller waits for the remaining ZooKeeper results, or for a new ZooKeeper session (see
+                    // `session_expired` and `new_session`).
                     Answers::Open | Answers::Expired => return,
                     Answers::Moved => {
                         self.pending_call = None;

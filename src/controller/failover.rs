@@ -177,7 +177,8 @@ impl KafkaController {
         read: &Result<OpResult, ZkError>,
     ) -> Vec<TopicPartition> {
         let Some((ZnodeData::Topic(assignments), stat)) = calls::data(read) else { return Vec::new() };
-        // Kafka generates a topic id and stores it in the znode. The znode's creation zxid is also unique, so use that.
+        // Kafka generates a random topic id and stores it in the topic's znode. The simulator uses the znode's creation
+        // zxid instead, which is also unique.
         self.context.topic_ids.insert(topic, TopicId(stat.czxid as u128));
         let mut added = Vec::new();
         for (number, assignment) in assignments.iter() {

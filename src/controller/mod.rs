@@ -174,7 +174,8 @@ enum Step {
 }
 
 impl KafkaController {
-    /// Creates a controller that has not run for election yet. Its requests use `CallId::new(part, _)`.
+    /// Creates a controller that has not run for election yet. `part` goes into its request ids (`CallId`), to
+    /// distinguish them from those of the broker's other components.
     pub fn new(config: &BrokerConfig, era: &Era, node: NodeId, part: u8) -> KafkaController {
         // The node id is not needed: the controller reaches its own broker like any other, at the address in
         // `/brokers/ids`.
@@ -296,7 +297,8 @@ impl KafkaController {
         self.on_timers(session, env);
     }
 
-    /// Shifts the periodic leader imbalance check by `phase`, so that periodic tasks do not all run at the same time.
+    /// Shifts the periodic leader imbalance check by the delay that `phase` returns, so that periodic tasks do not all
+    /// run at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let period = self.settings.imbalance_check_interval;
         if let Some(at) = &mut self.rebalance_at {

@@ -17,7 +17,8 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{self, ZnodeData};
 use std::collections::BTreeSet;
 
-/// The levels of znodes for new partitions. All znodes of one level are created before those of the next.
+/// The three levels of znodes that the controller creates for new partitions. It creates all znodes of one level before
+/// their children.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum StateZnodes {
     /// The `partitions` znode of each topic.
@@ -52,7 +53,7 @@ impl KafkaController {
         self.create_states(decisions, StateZnodes::OfTopics, w);
     }
 
-    /// Creates the znodes of one level, and schedules the creation of the next level.
+    /// Creates one level of the znode tree for new partitions, and schedules the creation of the child level.
     pub(super) fn create_states(
         &mut self,
         decisions: Vec<LeaderAndIsrUpdate>,

@@ -405,8 +405,9 @@ mod tests {
             .iter()
             .map(|from| all.iter().map(|to| if to.may_follow(*from) { 'x' } else { '.' }).collect())
             .collect();
-        // The valid partition state changes. Each string is a source state and each character a target state, in the
-        // order non-existent, new, online, offline.
+        // The table of valid partition state transitions. Each string is a source state, each character position is a
+        // target state, and `x` marks a valid transition. The states are in the order non-existent, new, online,
+        // offline.
         assert_eq!(table, [".x..", "..xx", "..xx", "x.xx"]);
     }
 }

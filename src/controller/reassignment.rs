@@ -50,8 +50,8 @@ pub(super) enum ReassignmentStep {
     Recorded(ActiveReassignment),
     /// Read the partition state, to check whether the target replicas are in the ISR.
     Check(ActiveReassignment),
-    /// Complete the reassignment if the target replicas are in the ISR, or else start the new replicas and wait for
-    /// them (phase A).
+    /// Complete the reassignment if the target replicas are in the ISR. Otherwise start the new replicas and wait for
+    /// them to join the ISR.
     Checked(ActiveReassignment),
     /// Phase A of a reassignment: bump the leader epoch and start the new replicas.
     Wait(ActiveReassignment),
@@ -75,8 +75,8 @@ pub(super) enum ReassignmentStep {
     WatchAgain,
     /// Queue another reassignment event if the znode has already been created again.
     Watched,
-    /// Marks the end of the steps for this partition's reassignment. Aborting the reassignment discards the steps up to
-    /// this marker.
+    /// Marks the end of the controller's pending steps for this partition's reassignment. If the reassignment is
+    /// aborted, the controller discards its pending steps up to this marker.
     End(TopicPartition),
     /// Read the partition state, to check whether the reassignment can complete.
     MaybeComplete(TopicPartition),

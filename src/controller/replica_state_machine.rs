@@ -50,7 +50,8 @@ pub(super) enum ReplicaStep {
     LeaveIsr(BrokerId, Vec<TopicPartition>),
     /// Handle the partition states that were read for the ISR removal.
     StatesRead(BrokerId, Vec<TopicPartition>),
-    /// Write the new ISRs to ZooKeeper. The flag marks the partitions whose topic configuration had to be read first.
+    /// Write the new ISRs to ZooKeeper. Each update has a flag that is true if the controller first had to read the
+    /// topic's configuration.
     SettingsRead(BrokerId, Vec<(LeaderAndIsrUpdate, bool)>),
     /// Handle the results of writing the new ISRs.
     Written(BrokerId, Vec<LeaderAndIsrUpdate>),
@@ -303,8 +304,9 @@ mod tests {
             .iter()
             .map(|from| all.iter().map(|to| if to.may_follow(*from) { 'x' } else { '.' }).collect())
             .collect();
-        // The valid replica state changes. Each string is a source state and each character a target state, in the
-        // order non-existent, new, online, offline, deletion started, deletion successful, deletion ineligible.
+        // The table of valid replica state transitions. Each string is a source state, each character position is a
+        // target state, and `x` marks a valid transition. The states are in the order non-existent, new, online,
+        // offline, deletion started, deletion successful, deletion ineligible.
         assert_eq!(table, [".x.....", "..xx...", "..xx...", "..xxx.x", ".....xx", "x......", "..xx..."]);
     }
 }

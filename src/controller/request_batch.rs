@@ -23,7 +23,8 @@ use std::sync::Arc;
 
 /// `LeaderAndIsr.LeaderDuringDelete`: the leader, in metadata, of a partition that is being deleted.
 const LEADER_DURING_DELETE: BrokerId = BrokerId(-2);
-/// `LeaderAndIsr.EpochDuringDelete`: the leader epoch of a StopReplica that no newer epoch overrides (KIP-570).
+/// `LeaderAndIsr.EpochDuringDelete`: the special leader epoch in a StopReplica request for a topic deletion. Brokers
+/// accept it whatever their current leader epoch is (KIP-570).
 const EPOCH_DURING_DELETE: LeaderEpoch = LeaderEpoch(-2);
 
 /// The control requests that have been batched and not sent yet.

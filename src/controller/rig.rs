@@ -123,7 +123,8 @@ impl Rig {
         }
     }
 
-    /// Calls `act` with the controller, ZooKeeper and an environment, and collects the effects.
+    /// Calls the closure `act` with the controller and its fake ZooKeeper, and collects the controller's outputs, such
+    /// as requests and responses.
     pub fn with<T>(
         &mut self,
         act: impl FnOnce(&mut KafkaController, &mut FakeZooKeeper, &mut Env<'_>) -> T,
@@ -142,7 +143,8 @@ impl Rig {
         result
     }
 
-    /// Executes one effect, or delivers one ZooKeeper result or notification. Returns false if there is none.
+    /// Processes one output of the controller, or delivers one ZooKeeper result or notification to it. Returns false if
+    /// nothing is pending.
     pub fn step(&mut self) -> bool {
         if let Some(effect) = self.to_do.pop_front() {
             self.carry_out(effect);
@@ -160,7 +162,7 @@ impl Rig {
         true
     }
 
-    /// Runs the controller until it has no effect left to execute and ZooKeeper has nothing left to deliver.
+    /// Runs the controller until all its outputs are processed and ZooKeeper has nothing left to deliver.
     pub fn settle(&mut self) {
         let mut steps = 0;
         while self.step() {

@@ -105,8 +105,8 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
 
 #[test]
 fn a_controller_that_takes_over_from_a_dead_leader() {
-    // Each row has a release, the expected state of the partition that broker 2 led, and that of the partition that it
-    // followed.
+    // Each row has a Kafka release, the expected state of the partition that broker 2 led, and the expected state of
+    // the partition that broker 2 followed.
     for (era, led, followed) in [
         ("0.10.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
         ("2.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
@@ -539,8 +539,8 @@ fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
         rig.zk.put("/brokers/topics/t/partitions/0/state", ZnodeData::PartitionState(state));
         let answer = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(answer.map(|altered| altered.zk_version), expected, "{value}");
-        // An ISR change that differs from the state in ZooKeeper is rejected with either value of the rule
-        // `own-isr-write`.
+        // The controller rejects an ISR change with a stale znode version if it differs from the state in ZooKeeper.
+        // This does not depend on the rule `own-isr-write`.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
         assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
     }

@@ -38,14 +38,14 @@ pub struct Accumulator {
     /// Whether the producer is flushing, to end a transaction or to close. While it is, `linger.ms` is ignored.
     pub is_flushing: bool,
     queues: PartitionMap<Queue>,
-    /// The sorted partitions whose queue is not empty. Only these are scanned in a step.
+    /// The partitions that have queued batches, sorted. The sender scans only these partitions' queues.
     filled: Vec<TopicPartition>,
     /// The approximate memory use of the queued batches, in bytes.
     pub held: u64,
-    /// The `send()` call whose records were appended last, and their partition.
+    /// The id of the most recent `send()` call that appended to a batch, and the partition that it appended to.
     newest: Option<(SendId, TopicPartition)>,
-    /// The partition at which the next drain starts (`drain_order.rs`). A drain that fills its request sets this to the
-    /// partition that did not fit.
+    /// The partition at which the sender next starts to drain batches (`drain_order.rs`). When a Produce request is
+    /// full, this is set to the partition whose batch did not fit.
     pub(super) drain_from: Option<TopicPartition>,
 }
 
@@ -153,8 +153,8 @@ impl Accumulator {
         }
     }
 
-    /// Appends the records of a `send()` call to the last batch of their partition, and to new batches as needed.
-    /// Returns the number of bytes added.
+    /// Appends the records of one application write (one or more records) to the last batch of their partition, and to
+    /// new batches as needed. Returns the number of bytes added.
     pub fn gather(
         &mut self,
         send: SendId,
@@ -201,8 +201,8 @@ impl Accumulator {
         grown
     }
 
-    /// Returns the batch that ends with the records of the `send()` call `send`, if that is the latest call and the
-    /// batch is still open.
+    /// Returns the batch to which the `send()` call `send` has appended. Returns `None` if another call has appended
+    /// after it, or if the batch is closed.
     pub(super) fn last_appended_batch(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
         let (_, partition) = self.newest.filter(|(newest, _)| *newest == send)?;
         Some((partition, self.queues.get_mut(partition)?.batches.back_mut()?.open.as_deref_mut()?))

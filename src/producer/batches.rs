@@ -18,24 +18,25 @@ use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
 use crate::time::{Time, Timestamp};
 
-/// The records that one `send()` call contributes to a producer batch.
+/// The part of a producer batch that comes from one `send()` call. A simulated `send()` can carry several records.
 #[derive(Copy, Clone, Debug)]
 pub struct Part {
-    /// The `send()` call that the records belong to.
+    /// The id of the simulated `send()` call that this part of the batch comes from.
     pub send: SendId,
-    /// The index of this batch among the batches that hold the `send()` call's records, and the number of those
-    /// batches.
+    /// A simulated `send()` can carry several records, which may span several batches. This is the index of this batch
+    /// among those batches, and their total number.
     pub piece: (u32, u32),
-    /// The index, within the batch, of the first record from this `send()` call.
+    /// The index in the batch of the first record that belongs to this simulated `send()` call, which can carry
+    /// several.
     pub first: u32,
 }
 
 /// A batch that is queued or in flight.
 #[derive(Clone, Debug)]
 pub struct ProducerBatch {
-    /// The `send()` call that contributed the first records of the batch.
+    /// The first `send()` call that appended to the batch.
     pub part: Part,
-    /// The `send()` calls that contributed the later records of the batch.
+    /// The other `send()` calls that appended to the batch, after the first.
     pub others: Vec<Part>,
     /// The records, while the batch is still open for appends.
     pub open: Option<Box<OpenBatch>>,
@@ -59,9 +60,11 @@ pub struct ProducerBatch {
     /// How many times these records were split off a larger batch. A batch that results from a split starts with one
     /// attempt, which does not count against `retries`.
     pub splits: u16,
-    /// Whether the producer has stopped tracking the batch's sequence number (rule `same-sequence`).
+    /// Whether the producer has removed the batch from its in-flight sequence numbers by mistake, in place of an
+    /// expired batch with the same sequence number (rule `same-sequence`).
     pub is_forgotten: bool,
-    /// The CRCs that the batch had before its sequence number changed. A log may contain it with one of these.
+    /// The CRCs that the batch had before the producer changed its sequence number. A broker's log may contain a copy
+    /// of the batch with one of these CRCs.
     pub earlier_crcs: Vec<u32>,
 }
 
@@ -91,7 +94,7 @@ impl ProducerBatch {
         }
     }
 
-    /// Returns, in order, which records each `send()` call has contributed to the batch.
+    /// Returns the part of the batch that each `send()` call has appended, in order.
     pub fn parts(&self) -> impl Iterator<Item = &Part> {
         std::iter::once(&self.part).chain(&self.others)
     }
@@ -145,8 +148,8 @@ impl ProducerBatch {
     }
 }
 
-/// Builds closed, uncompressed batches from the records of one `send()` call, oldest first. Each has at least one
-/// record.
+/// Builds closed, uncompressed batches from the records of one simulated `send()` call, which can carry several. The
+/// batches are in order, and each has at least one record.
 #[deprecated(since = "0.1.1", note = "use `Accumulator::gather`, which lets sends share a batch")]
 pub fn batches_of(
     send: SendId,

@@ -42,6 +42,6 @@ pub(super) enum Ending {
     AbortStarted,
     /// The producer is waiting for the transaction coordinator.
     UnderWay,
-    /// The closing producer has no open transaction, or leaves its transaction open.
+    /// The closing producer may exit: it has no open transaction, or it leaves its transaction open.
     Over,
 }

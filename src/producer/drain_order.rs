@@ -10,15 +10,15 @@ use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::node::Env;
 use std::collections::BTreeMap;
 
-/// The state that decides in which order the producer drains its partitions' batches into requests. It is empty until a
-/// request is full or a batch fails.
+/// The state that decides in which order the producer drains its partitions' batches into Produce requests. It stays
+/// empty until a request reaches `max.request.size` or a batch fails.
 #[derive(Clone, Default, Debug)]
 pub(super) struct DrainOrder {
     /// For each broker, the index of the partition with which its next request starts (`drainIndex`). The key `None` is
     /// used if all brokers share one index.
     places: BTreeMap<Option<NodeId>, usize>,
-    /// The partitions with batches in back-off, each with the leader at which they failed, if that was still the
-    /// current leader.
+    /// The partitions whose batches are in a retry back-off, each with the leader to which the failed request went. The
+    /// leader is `None` if the producer's metadata already named another leader.
     failed_at: BTreeMap<TopicPartition, Option<Leader>>,
 }
 

@@ -33,20 +33,21 @@ impl Producer {
             if !self.accumulator.is_exhausted {
                 self.admit(env);
             }
-            // In message format v1 each record is a separate log entry that can be lost alone, so `send()` calls are
-            // tracked separately.
+            // In message format v1 each record is a separate log entry and can be lost on its own, so each record's
+            // result is tracked separately.
             if self.format == MessageFormat::V2 {
                 self.append_following_records(send, to, key, &mut records, env);
             }
             let count = 1 + left - records.len();
-            // The application must get `Delivery::Taken` before any result of this `send()` call.
+            // The application must learn that the producer has accepted these records (`Delivery::Taken`) before it
+            // gets their result.
             env.effects.insert(effects, Effect::Deliver(Delivery::Taken { send, topic, value, count }));
             send.0 += count as u64;
         }
     }
 
-    /// If the record of the `send()` call `send` has just been appended to a batch, also appends the following records
-    /// that would go to that batch.
+    /// Called after the `send()` call `send`, one of a loop of calls. If its record was appended to a batch, also
+    /// appends the loop's following records that would go to the same batch.
     fn append_following_records(
         &mut self,
         send: SendId,

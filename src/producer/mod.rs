@@ -74,7 +74,8 @@ pub struct Producer {
     format: MessageFormat,
     /// Whether the producer's release has a Produce version that supports message format v2.
     speaks_v2: bool,
-    /// The bug that is deliberately planted in this client to test the simulator's checkers, if any (rule `planted`).
+    /// The bug that is deliberately injected into this producer to test that the simulator detects it, if any (rule
+    /// `planted`).
     planted: Planted,
     new_partition: NewPartition,
     empty_batch_size: EmptyBatchSize,
@@ -91,13 +92,13 @@ pub struct Producer {
     blocked: VecDeque<BlockedSend>,
     /// The approximate memory use of the records of the blocked `send()` calls, in bytes.
     held_by_blocked: u64,
-    /// How many of the oldest blocked `send()` calls have already been found unable to proceed, and the metadata
-    /// version at that check.
+    /// The number of blocked `send()` calls, counted from the oldest, that were still blocked at the last check, and
+    /// the metadata version at that check.
     checked_sends: (usize, u64),
     /// An upper bound of how much of `buffer.memory` is in use. It is exact while a `send()` call waits for memory.
     memory_in_use: u64,
-    /// The time at which the last `send()` that waited for memory returned. The application has one thread, so the
-    /// `max.block.ms` of later sends starts only then.
+    /// The time at which the last `send()` that waited for buffer memory returned. The application has one thread, so
+    /// the `max.block.ms` timeout of the next `send()` starts no earlier than this.
     resumed_at: Time,
     in_flight: Vec<InFlightProduce>,
     /// The earliest time at which an in-flight batch expires.
@@ -129,8 +130,8 @@ struct BlockedSend {
 }
 
 impl Producer {
-    /// Shifts the producer's periodic metadata refresh by `phase`, so that clients do not all refresh at the same
-    /// time.
+    /// Shifts the producer's periodic metadata refresh by the delay that `phase` returns, so that clients do not all
+    /// refresh at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
     }
@@ -143,8 +144,8 @@ impl Producer {
         client.set_rebootstrap_trigger(config.rebootstrap_trigger);
         client.set_max_idle(config.connections_max_idle);
         client.metadata.expire_idle_topics(era.rules.idle_topic, config.metadata_max_idle);
-        // Kafka's transactional producer can also request metadata on the connection to its coordinator. Here that is a
-        // separate channel, so the bootstrap connection is used instead.
+        // Kafka's transactional producer can also request metadata on the connection to its coordinator. The simulated
+        // producer cannot, so it keeps using its bootstrap connection for metadata instead.
         if config.transactional_id.is_none() {
             client.distinguish_bootstrap_connections();
         }
@@ -189,7 +190,8 @@ impl Producer {
         self.client.metadata.version() == 0
     }
 
-    /// Returns what the producer is waiting for, so that the printed story of a run can explain a stall.
+    /// Returns what the producer is waiting for. The simulator prints this to explain why the producer makes no
+    /// progress.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| {
             let sent = self.in_flight.iter().find(|sent| sent.call() == call);
@@ -348,8 +350,8 @@ impl Producer {
         self.accumulator.is_exhausted = is_full;
     }
 
-    /// Appends the records of a `send()` call to their partition's queue. `had_to` is true if the application or the
-    /// key fixed the partition.
+    /// Appends the records of a simulated `send()` call, which can carry several, to their partition's queue. `had_to`
+    /// is true if the application or the record key determined the partition.
     fn append(
         &mut self,
         send: SendId,
@@ -375,8 +377,8 @@ impl Producer {
         self.partitioner.appended(partition, had_to, size, !before);
     }
 
-    /// Returns the partition for the records of a `send()` call: the one that `to` names, or else the partitioner's
-    /// choice.
+    /// Returns the partition for a `send()` call: the partition in `to` if the application has specified one, or else
+    /// the partitioner's choice.
     fn place(
         &mut self,
         to: TopicPartition,
@@ -400,8 +402,8 @@ impl Producer {
         TopicPartition { partition, ..to }
     }
 
-    /// Whether `buffer.memory` has room for the blocked `send()` call at index `place`. A call whose records together
-    /// exceed the whole buffer waits until the buffer is empty.
+    /// Whether `buffer.memory` has room for the blocked `send()` call at index `place`. A simulated call can carry
+    /// several records. If together they exceed `buffer.memory`, the call waits until the buffer is empty.
     fn has_memory_for(&mut self, place: usize, wall: Timestamp) -> bool {
         let Some(memory) = self.config.buffer_memory else { return true };
         let BlockedSend { partition, records, .. } = &self.blocked[place];
@@ -415,7 +417,8 @@ impl Producer {
         self.memory_in_use == 0 || self.memory_in_use + needed <= memory
     }
 
-    /// Whether a `send()` call waits for buffer memory, and batches were released after the call was last checked.
+    /// Whether a `send()` call is waiting for buffer memory, and completed batches have freed memory after the call was
+    /// last checked.
     fn has_released_memory(&self) -> bool {
         self.accumulator.is_exhausted && self.count_memory() < self.memory_in_use
     }

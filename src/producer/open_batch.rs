@@ -104,7 +104,8 @@ impl OpenBatch {
     /// Reserves capacity for up to `records` more records.
     #[inline]
     pub(super) fn reserve(&mut self, records: usize) {
-        /// The most records to reserve capacity for. Further records probably go into other batches.
+        /// The maximum number of records for which a batch reserves capacity in advance. Further records probably go
+        /// into other batches.
         const LIKELY: usize = 128;
         if self.records.len() == self.records.capacity() {
             self.records.reserve(records.min(LIKELY));

@@ -38,9 +38,9 @@ struct KeylessState {
     partition: i32,
     /// The bytes appended to the current partition since it was chosen.
     bytes: u64,
-    /// The round-robin counter, or the random number with which the current partition was chosen.
+    /// The partitioner's round-robin counter, or the random number with which it chose the current sticky partition.
     turn: u32,
-    /// Whether a record with a key or an explicit partition has started a new batch in the current partition.
+    /// Whether a record with a key or an explicit partition has started a new batch in the current sticky partition.
     is_left: bool,
 }
 
@@ -110,8 +110,8 @@ impl Partitioner {
         partition
     }
 
-    /// Returns a predicate that says whether the partitioner still uses the topic's current sticky partition after a
-    /// given number of further bytes, for a record that fits into that partition's last batch.
+    /// Returns a predicate that takes a number of bytes. The predicate is true if the partitioner would keep the
+    /// topic's current sticky partition after that many more bytes were appended to the partition's open batch.
     pub(super) fn stays_after(&self, topic: Topic) -> impl Fn(u64) -> bool + use<> {
         let (spread, rule, batch_size) = (self.topics.get(&topic).copied(), self.rule, self.batch_size);
         move |more| {
@@ -123,7 +123,7 @@ impl Partitioner {
     }
 
     /// Updates the partitioner after records were appended to partition `to`. `had_to` is true if the application or
-    /// the key fixed the partition.
+    /// the record key determined the partition.
     pub fn appended(&mut self, to: TopicPartition, had_to: bool, bytes: u64, begins_a_batch: bool) {
         let spread = self.topics.get_mut(&to.topic).filter(|spread| spread.partition == to.partition);
         let Some(spread) = spread else { return };

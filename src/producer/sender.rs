@@ -113,7 +113,8 @@ impl Producer {
     }
 
     /// Connects to the leaders of ready batches. Kafka's sender does this before it chooses a broker for a Metadata
-    /// request, and then waits for that connection. The order matters when both back-offs end at the same time.
+    /// request, and then waits for that connection. This order matters when the reconnect back-off and the metadata
+    /// back-off end at the same time.
     pub(super) fn connect_to_leaders(&mut self, env: &mut Env<'_>) {
         for partition in self.accumulator.ready(env.now) {
             if let Some(leader) = self.client.metadata.leader(partition) {
@@ -370,7 +371,8 @@ impl Producer {
         created.min().map_or(Time::NEVER, |created| created + timeout)
     }
 
-    /// Completes a batch successfully, and reports the result of each `send()` call that has no other incomplete batch.
+    /// Completes a batch successfully. Reports the result of each `send()` call in it, unless the call also has records
+    /// in a batch that is still incomplete.
     fn deliver_acked(
         &mut self,
         batch: &ProducerBatch,
@@ -381,7 +383,8 @@ impl Producer {
         self.sends.finish(batch, Ok((base_offset, broker)), env);
     }
 
-    /// Fails a batch, and reports the result of each `send()` call that has no other incomplete batch.
+    /// Fails a batch. Reports the result of each `send()` call in it, unless the call also has records in a batch that
+    /// is still incomplete.
     pub(super) fn deliver_failed(&mut self, batch: &ProducerBatch, error: ClientError, env: &mut Env<'_>) {
         self.sends.finish(batch, Err(error), env);
     }

@@ -1,4 +1,5 @@
-//! Reports the result of each `send()` call to the application, once, when the last batch with its records completes.
+//! Reports the result of each `send()` call to the application. A simulated call can carry several records, so its
+//! result is reported when the last batch that holds any of them completes.
 
 use super::batches::{Part, ProducerBatch};
 use crate::command::{ClientError, Delivery, SendId};
@@ -6,19 +7,19 @@ use crate::ids::{BrokerId, Offset};
 use crate::node::{Effect, Env};
 use std::collections::BTreeMap;
 
-/// The `send()` calls whose records span several batches, of which only some have completed.
+/// The simulated `send()` calls that carry records for several batches, of which only some have completed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sends {
     unfinished: BTreeMap<SendId, Unfinished>,
 }
 
-/// The result so far of a `send()` call that still has incomplete batches.
+/// The result so far of a simulated `send()` call whose records span several batches, some of them still incomplete.
 #[derive(Clone, Debug)]
 struct Unfinished {
     left: u32,
     base_offset: Option<Offset>,
     error: Option<ClientError>,
-    /// Whether any record of the `send()` call is, or may be, in the log.
+    /// Whether any of the records that this simulated `send()` call carries is, or may be, in the log.
     may_have_been_appended: bool,
 }
 
@@ -37,8 +38,8 @@ impl Sends {
         }
     }
 
-    /// Records that a batch split moves the later records of one `send()` call (`part`) to a new batch. Returns the
-    /// call's `Part` in that batch.
+    /// Called when a batch is split in the middle of `part`, the records from one simulated `send()` call. Returns the
+    /// `Part` for the records that move to the new batch.
     pub(super) fn divide(&mut self, part: &mut Part) -> Part {
         self.unfinished_of(part).left += 1;
         part.piece.1 += 1;

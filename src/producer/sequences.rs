@@ -49,7 +49,8 @@ pub(super) struct Sequences {
     is_transactional: bool,
     id: ProducerId,
     partitions: PartitionMap<PartitionSequences>,
-    /// The sequence number of a partition's first batch: `trial.first.sequence` until the id or epoch changes, then 0.
+    /// The sequence number with which the producer starts in each partition. It is the simulator's setting
+    /// `trial.first.sequence`, and becomes 0 once the producer id or epoch changes.
     first: i32,
     /// Whether any partition may have unresolved sequence numbers. Avoids a scan in the usual case that none has.
     any_unresolved: bool,
@@ -81,7 +82,8 @@ struct PartitionSequences {
     acked: i32,
     /// The offset of the last acknowledged record.
     last_offset: Option<Offset>,
-    /// The sequence number that follows the expired batches that may be in the log, if there are any.
+    /// If batches of the partition have expired with an unknown outcome, the sequence number that follows their last
+    /// record.
     unresolved: Option<i32>,
 }
 
@@ -215,7 +217,7 @@ impl Producer {
     }
 
     /// Prepares to assign sequence numbers, and requests a producer id if necessary. If batches cannot be sent yet,
-    /// returns the time to try again as an error.
+    /// returns `Err` with the time to try again.
     pub(super) fn prepare_sequences(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         if self.sequences.is_none() {
             return Ok(());
@@ -294,8 +296,8 @@ impl Producer {
         self.accumulator.sendable(now).filter(|partition| belongs(*partition)).filter(is_held).collect()
     }
 
-    /// Returns the producer id and epoch under which the parts of a split batch keep its sequence numbers. Returns
-    /// `None` up to 0.11, where each part gets its sequence number when it is sent.
+    /// Returns the producer id and epoch for the batches that result from splitting `batch`, which reuse its sequence
+    /// numbers. Returns `None` up to 0.11, where each new batch gets its sequence number when it is sent.
     pub(super) fn identity_of_parts(&mut self, batch: &ProducerBatch) -> Option<Identity> {
         let sequences = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch))?;
         if sequences.rule.counts_what_is_acked() {
@@ -305,8 +307,9 @@ impl Producer {
         batch.identity()
     }
 
-    /// Removes an expired batch's sequence number from the in-flight set a second time, when its request completes.
-    /// Under rule `same-sequence` this can remove another batch that has the same number.
+    /// Called when the request of a batch that has already expired completes. Kafka then removes the batch from its
+    /// in-flight batches a second time. In some releases this removes another batch that has the same sequence number
+    /// (rule `same-sequence`).
     pub(super) fn remove_expired_sequence(
         &mut self,
         partition: TopicPartition,
@@ -374,8 +377,8 @@ impl Producer {
         Some(then != Then::Fail)
     }
 
-    /// Updates the sequence state after a batch has failed. `is_definite` is true if the batch had retries left, so
-    /// that its sequence numbers count as unused.
+    /// Updates the sequence state after a batch has failed. `is_definite` is true if the batch failed before its
+    /// retries ran out. The producer then treats the batch's sequence numbers as unused.
     pub(super) fn on_batch_failed(
         &mut self,
         batch: &ProducerBatch,

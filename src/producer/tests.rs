@@ -92,7 +92,7 @@ pub(super) fn respond_from(
     bench.answer(sent, ProduceResponse { partitions });
 }
 
-/// Returns the `send()` calls that were acknowledged since this function was last called, with their base offsets.
+/// Returns the `send()` calls that were acknowledged after the previous call of this function, with their base offsets.
 pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Acked { send, base_offset, .. } => (send.0, base_offset.map(|offset| offset.0)),
@@ -101,7 +101,7 @@ pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     told.collect()
 }
 
-/// Returns the `send()` calls that failed since this function was last called: the id, the error, and whether the
+/// Returns the `send()` calls that failed after the previous call of this function: the id, the error, and whether the
 /// records may be in the log.
 pub(super) fn failed(bench: &mut ProducerBench) -> Vec<(u64, ClientError, bool)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {

@@ -32,7 +32,8 @@ pub(super) struct BrokerSession {
     last: Time,
     /// The metadata offset that the broker reported in its last heartbeat.
     metadata_offset: Offset,
-    /// The metadata offset that all active brokers must reach before this broker's controlled shutdown completes.
+    /// During this broker's controlled shutdown, the metadata offset that all active brokers must reach before it may
+    /// shut down.
     shutdown_offset: Option<Offset>,
 }
 

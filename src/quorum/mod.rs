@@ -46,7 +46,7 @@ use crate::metadata::snapshot::SnapshotGenerator;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
-/// The release-dependent behaviour of Kafka, part of which the KRaft controller uses.
+/// The behaviours that differ between Kafka releases. The KRaft controller uses some of them.
 pub use crate::rules::Rules as ControllerRules;
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
@@ -156,8 +156,9 @@ impl QuorumController {
         self.changed_at
     }
 
-    /// Returns the metadata changes committed after `offset`, possibly with some earlier changes. Returns `None` if
-    /// they are not known: the controller keeps only the changes that it committed at the latest simulated instant.
+    /// Returns the metadata changes committed after `offset`, possibly with some earlier changes. The controller keeps
+    /// only the changes from the most recent simulated time at which it committed anything, and returns `None` if older
+    /// ones are needed.
     pub fn committed_changes_since(&self, offset: Offset) -> Option<&[Change]> {
         self.recent_changes.since(offset)
     }
@@ -193,7 +194,8 @@ impl QuorumController {
     }
 
     fn on_committed(&mut self, batch: &RecordBatch, env: &mut Env<'_>) {
-        // If the quorum has lost committed records, a batch may overlap the previous one, so compare last offsets.
+        // Compare the batches' last offsets, not their first: if the quorum has lost committed records, a batch may
+        // overlap the previous one.
         assert!(
             batch.header.last_offset() > self.committed_to,
             "the controller's committed offset must increase with each batch"
@@ -232,7 +234,8 @@ impl QuorumController {
     }
 
     fn activate(&mut self, epoch: LeaderEpoch, raft: &mut RaftClient, env: &mut Env<'_>) {
-        // A single voter can be re-elected without an event in between, so it may still be active in an older epoch.
+        // In a quorum with one voter, the node can be re-elected before its controller learns that it lost the
+        // leadership. The controller may then still be active in an older epoch.
         assert!(
             self.active < Some(epoch),
             "a controller must become active in a newer epoch: {:?} to {epoch}",
@@ -434,7 +437,8 @@ impl QuorumController {
     }
 
     fn write_batch(&mut self, records: &[MetadataRecord], raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
-        // Before `metadata.version` is set, the lowest level applies. Bootstrap records are the same at all levels.
+        // Until the log sets `metadata.version`, records are encoded at the lowest level. The bootstrap records are
+        // encoded identically at all levels.
         let version = self.state.metadata_version();
         let values = records.iter().map(|record| record.encode(version.record_version(record))).collect();
         // The append fails if this node has lost the Raft leadership and the controller has not resigned yet.

@@ -44,13 +44,14 @@ pub struct ElectionContext<'a> {
     pub elr: bool,
     /// The type of leader election to run.
     pub election: Election,
-    /// Rule `reassignment-end`.
+    /// When a reassignment completes in this Kafka release (rule `reassignment-end`).
     pub reassignment_end: ReassignmentEnd,
-    /// Rule `last-known-leader`.
+    /// How this Kafka release uses a partition's last known leader in elections (rule `last-known-leader`).
     pub last_known_leader: LastKnownLeader,
-    /// Rule `eligible-replicas`.
+    /// Whether a replica that is reassigned away stays an eligible leader replica (rule `eligible-replicas`).
     pub eligible_replicas: EligibleReplicas,
-    /// Rule `planted-in-quorum`.
+    /// The bug that is deliberately injected into the quorum to test that the simulator detects it, if any (rule
+    /// `planted-in-quorum`).
     pub planted: PlantedInQuorum,
 }
 
@@ -125,8 +126,8 @@ impl<'a> PartitionChange<'a> {
         if record.isr.is_none() && (!self.isr.is_empty() || of.elr) && self.isr != self.now.isr {
             record.isr = Some(self.isr.clone());
         }
-        // Without ELR, the last ISR member stays in the ISR that is written, but the attempt to remove it still counts
-        // as an ISR shrink.
+        // Without eligible leader replicas (ELR), the controller keeps the last ISR member in the ISR. The attempt to
+        // remove that member still counts as an ISR shrink.
         let shrinks = self.now.isr.iter().any(|one| !self.isr.contains(one));
         if record.leader.is_none() && shrinks && of.version.is_leader_epoch_bump_required_on_isr_shrink() {
             record.leader = Some(self.now.leader);

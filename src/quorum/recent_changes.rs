@@ -27,8 +27,8 @@ impl RecentChanges {
     /// Adds the change that a metadata record has made to the list of recent changes.
     pub fn add(&mut self, record: &MetadataRecord, change: Change) {
         if matches!(record, MetadataRecord::ClearElr(_)) {
-            // The list of changes becomes incomplete, because replaying this record does not report the partitions that
-            // it changes.
+            // Mark the list of recent metadata changes as incomplete, because replaying this record changes partitions
+            // without reporting which ones.
             self.after = None;
         } else if change != Change::Nothing {
             self.changes.push(change);

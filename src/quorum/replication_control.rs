@@ -26,8 +26,8 @@ impl QuorumController {
     }
 
     /// Returns the topic's `min.insync.replicas`, capped at the replica count of partition 0
-    /// (`getTopicEffectiveMinIsr`). Without the cap, a replica that left the ISR of such a topic would stay in the ELR
-    /// forever.
+    /// (`getTopicEffectiveMinIsr`). If the minimum could exceed the replica count, the ISR would never reach it, and a
+    /// replica that left the ISR would stay an eligible leader replica (ELR) forever.
     fn min_isr(&self, topic: Topic) -> usize {
         let set = self.topic_setting(topic, "min.insync.replicas").and_then(parse_number);
         let first = self.state.partition(TopicPartition { topic, partition: 0 });
@@ -183,7 +183,8 @@ impl QuorumController {
         })
     }
 
-    /// Returns whether a proposed ISR member has a stale broker epoch. That broker may have lost data since (KIP-903).
+    /// Returns whether a proposed ISR member has a stale broker epoch. That broker has registered again, and may have
+    /// lost data (KIP-903).
     fn has_stale_broker_epoch(&self, wanted: &IsrChange) -> bool {
         let mut members = wanted.new_isr.iter().zip(&wanted.lives);
         members.any(|(member, life)| {

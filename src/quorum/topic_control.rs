@@ -322,7 +322,8 @@ impl QuorumController {
                     target.iter().copied().filter(|replica| !state.replicas.contains(replica)).collect();
                 adding.sort_unstable();
                 change.replicas = target.iter().chain(&removing).copied().collect();
-                // An ongoing reassignment keeps its adding or removing list if the new reassignment's list is empty.
+                // If the new reassignment adds no replicas, the partition keeps the list of adding replicas from its
+                // ongoing reassignment. The list of removing replicas is kept in the same way.
                 if !removing.is_empty() {
                     change.removing = removing;
                 }

@@ -337,7 +337,8 @@ impl RaftClient {
             }
             Role::Leader(leader) => leader.deadline(self.rules.check_quorum.resigns(self.voters.now().len())),
         };
-        // This runs after every step of a broker. Plain loops are several times faster than one chained iterator.
+        // The simulator calls this function after every event on a broker, and plain loops are several times faster
+        // here than one chained iterator.
         let mut first = self.network.deadline(self.last_poll);
         let mut consider = |at: Time| {
             if at > self.last_poll && at < first {

@@ -63,7 +63,7 @@ pub struct LeaderState {
     pub observers: Vec<Progress>,
     /// Voters that must still be sent BeginQuorumEpoch.
     pub unheard: BTreeSet<BrokerId>,
-    /// The time at which the leader next selects voters to resend BeginQuorumEpoch to.
+    /// The time at which the quorum leader next decides which voters must be sent BeginQuorumEpoch again.
     pub tells_again_at: Time,
     /// The time at which the leader resigns unless a majority of the voters has fetched.
     pub check_until: Time,
@@ -211,7 +211,8 @@ impl LeaderState {
         }
     }
 
-    /// Returns the highest offset that a majority of the voters has reached, if it is after the start of this epoch.
+    /// Returns the highest offset that a majority of the voters has reached. Returns `None` until that offset is past
+    /// the first record of the leader's epoch.
     pub fn committed(&self, planted: PlantedInQuorum) -> Option<Offset> {
         let ends = self.voters.iter().map(|voter| voter.end.unwrap_or(Offset::NONE));
         let least = if planted.commits_old_epochs() { Offset::ZERO } else { self.epoch_start };

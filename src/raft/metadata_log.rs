@@ -38,7 +38,8 @@ pub struct MetadataLog {
 pub enum Reader {
     /// The fetcher's log is a prefix of this log, so it can continue to fetch.
     GoesOn,
-    /// The logs diverge. Holds the latest epoch not above the fetcher's, and its end offset in this log.
+    /// The fetcher's log diverges from the leader's. Holds the leader's newest epoch that is not greater than the epoch
+    /// of the fetcher's last record, and the end offset of that epoch.
     Diverges(OffsetAndEpoch),
     /// The fetcher must fetch this snapshot first.
     NeedsSnapshot(OffsetAndEpoch),
@@ -96,7 +97,8 @@ impl MetadataLog {
         &self.log
     }
 
-    /// Returns the log end offset and the last epoch. An empty log continues from the end of its latest snapshot.
+    /// Returns the log end offset and the leader epoch of the last record. If the log is empty, both come from its
+    /// latest snapshot.
     pub fn end(&self) -> OffsetAndEpoch {
         let offset = self.log.end_offset();
         let of_snapshot = || self.latest_snapshot().filter(|id| id.offset == offset).map(|id| id.epoch);
@@ -104,7 +106,7 @@ impl MetadataLog {
         OffsetAndEpoch { epoch, offset }
     }
 
-    /// Returns the latest epoch that is not above `asked`, and its end offset (`endOffsetForEpoch`).
+    /// Returns the newest leader epoch that is less than or equal to `asked`, and its end offset (`endOffsetForEpoch`).
     fn end_of(&self, asked: LeaderEpoch) -> OffsetAndEpoch {
         let Some((epoch, offset)) = self.log.end_offset_for(asked) else { return self.end() };
         // For an epoch older than any in the log, use the epoch of the oldest snapshot.

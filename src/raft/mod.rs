@@ -42,5 +42,5 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-/// The release-dependent behaviour of Kafka, part of which the Raft client uses.
+/// The behaviours that differ between Kafka releases. The Raft client uses some of them.
 pub use crate::rules::Rules as QuorumRules;

@@ -14,7 +14,8 @@ pub(super) struct Peer {
     pub backs_off_until: Time,
 }
 
-/// Every peer that this node has sent a request to. A `Vec`, because there are few and every step scans them.
+/// Every peer that this quorum node has sent a request to. A `Vec` is enough, because there are few peers and every
+/// poll scans all of them.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Peers(Vec<(NodeId, Peer)>);
 

@@ -22,7 +22,8 @@ use crate::time::Time;
 #[derive(Clone, Default, Debug)]
 pub(super) struct PendingRequests {
     auto_join: bool,
-    /// The epoch of the last auto-join attempt, and the time of the next attempt.
+    /// The quorum epoch in which this controller last tried to add itself as a voter (auto-join), and the time of its
+    /// next attempt.
     next_attempt: Option<(LeaderEpoch, Time)>,
     registration: Option<Request>,
 }
@@ -74,7 +75,8 @@ impl RaftClient {
     fn send_auto_join(&mut self, leader: NodeId, env: &mut Env<'_>) {
         let epoch = self.election.epoch;
         let next = env.now + self.config.fetch_timeout;
-        // In a new epoch, fetch for one fetch timeout before the first auto-join attempt.
+        // In a new quorum epoch, the controller fetches for one fetch timeout before it first tries to add itself as a
+        // voter.
         let (of, at) = *self.pending_requests.next_attempt.get_or_insert((epoch, next));
         if of != epoch {
             self.pending_requests.next_attempt = Some((epoch, next));

@@ -198,7 +198,7 @@ impl Election {
     }
 }
 
-/// What a restarted node was in its last epoch, which determines its initial Raft role.
+/// The role that a restarted quorum node had before the restart, which determines its initial Raft role.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Start {
     /// The node was the leader of this epoch. It must resign, because it does not know what was committed.

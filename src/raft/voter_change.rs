@@ -24,7 +24,8 @@ use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, Env, ReplyTo};
 use crate::time::{Micros, Time};
 
-/// How long after its last fetch an observer that once reached the log end still counts as caught up.
+/// An observer counts as caught up if it has reached the leader's log end offset at some point, and has fetched within
+/// this duration.
 const CAUGHT_UP: Micros = Micros::from_millis(3_600_000);
 
 /// An AddRaftVoter or RemoveRaftVoter request that is in progress.

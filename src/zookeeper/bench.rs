@@ -38,7 +38,7 @@ pub(crate) struct Bench<N> {
     pub cut: BTreeSet<usize>,
     /// The nodes whose requests arrive but whose responses are lost.
     pub deaf: BTreeSet<usize>,
-    /// A node, and the number of further responses that reach it before the rest are lost.
+    /// Makes a node lose ZooKeeper's responses: holds the node's index, and how many more responses it still receives.
     pub answers_left: Option<(usize, u32)>,
     server: TestEnv,
     clients: Vec<TestEnv>,
@@ -79,7 +79,7 @@ impl<N: Node> Bench<N> {
         self.settle();
     }
 
-    /// Calls `act` on a node as one step, and delivers all resulting messages.
+    /// Calls the closure `act` on a client node, and delivers all resulting messages.
     pub fn with<T>(&mut self, client: usize, act: impl FnOnce(&mut N, &mut TestEnv) -> T) -> T {
         let result = act(&mut self.nodes[client], &mut self.clients[client]);
         let effects = std::mem::take(&mut self.clients[client].effects);
@@ -263,7 +263,8 @@ impl<N: Node> Bench<N> {
         }
     }
 
-    /// Closes a connection and notifies both ends. The client is not notified if it closed it or is isolated.
+    /// Closes a ZooKeeper connection and notifies both ends. The client is not notified if it closed the connection
+    /// itself or is isolated.
     fn break_connection(&mut self, connection: ConnectionId, tell: bool) {
         let it = self.connections.get_mut(&connection).expect("it exists");
         it.open = false;

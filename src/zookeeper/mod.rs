@@ -87,7 +87,8 @@ impl ZooKeeper {
         self.tree.get(path).map_or(Vec::new(), |znode| znode.children.iter().map(|name| &**name).collect())
     }
 
-    /// Returns a partition's state and its znode version. Uses an index, because checkers call this very often.
+    /// Returns a partition's state and its znode version. Uses an index, because the simulator's correctness checks
+    /// call this very often.
     #[inline]
     pub fn partition_state(&self, partition: TopicPartition) -> Option<(&PartitionState, ZkVersion)> {
         self.tree.partition_state(partition)
@@ -108,14 +109,15 @@ impl ZooKeeper {
         }
     }
 
-    /// Returns a counter that increases whenever a partition state or assignment changes, so that checkers can skip
-    /// unchanged state.
+    /// Returns a counter that increases whenever a partition state or assignment changes, so that the simulator can
+    /// skip its correctness checks while nothing changes.
     pub fn partition_states_version(&self) -> u64 {
         self.tree.states_version()
     }
 
-    /// Returns, sorted, the partitions whose state or assignment may have changed since
-    /// [`ZooKeeper::partition_states_version`] was `version`. Returns `None` if any partition may have changed.
+    /// Returns, sorted, the partitions whose state or assignment may have changed after the counter
+    /// [`ZooKeeper::partition_states_version`] had the value `version`. Returns `None` if any partition may have
+    /// changed.
     pub fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         self.tree.changed_since(version)
     }
@@ -141,9 +143,9 @@ impl ZooKeeper {
         assigned
     }
 
-    /// Returns the replicas that a reassignment removes, once every target replica is in the ISR. From then on the
-    /// controller uses only the target replicas, and tells the leader before it shrinks the ISR (step B3 of KIP-455;
-    /// earlier releases do the same).
+    /// Returns the replicas that a reassignment removes from a partition, or none until every target replica is in the
+    /// ISR. From that point the controller treats only the target replicas as assigned. It sends the leader this
+    /// assignment before it shrinks the ISR (step B3 of KIP-455; earlier releases do the same).
     pub fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();
@@ -153,8 +155,8 @@ impl ZooKeeper {
         else {
             return Vec::new();
         };
-        // A reassignment that the controller has recorded completes even if `/admin/reassign_partitions` has a newer
-        // request that it has not read.
+        // The controller completes the reassignment that it has recorded in the topic's znode, even if
+        // `/admin/reassign_partitions` holds a newer request that it has not read yet.
         let is_ready = |broker| held.removing.contains(broker) || state.isr.contains(broker);
         if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
             return held.removing.clone();
@@ -182,8 +184,8 @@ impl ZooKeeper {
         }
     }
 
-    /// Shifts the server's session expiry ticks by `phase` and each client's last ping by `of_client`, so that these
-    /// periodic events do not all coincide.
+    /// Shifts ZooKeeper's periodic events, so that they do not all happen at the same time. `phase` gives the offset
+    /// of the server's session expiry ticks, and `of_client` the shift of each client's pings.
     pub fn shift_phases(
         &mut self,
         now: Time,

@@ -79,7 +79,8 @@ pub enum SessionEvent {
 /// The node and channel that ZooKeeper clients connect to.
 pub const ZOOKEEPER: (NodeId, Channel) = (NodeId::ZOOKEEPER, Channel::ZooKeeper);
 
-/// The delay before reconnecting to the same server (`StaticHostProvider`), and the limit of the added random delay.
+/// The fixed delay before a ZooKeeper client reconnects to the same server (`StaticHostProvider`). It is also the
+/// maximum of the random delay that the client adds.
 const BACK_OFF: Micros = Micros::from_millis(1000);
 /// The maximum interval between pings (`MAX_SEND_PING_INTERVAL`).
 const MAX_PING_INTERVAL: Micros = Micros::from_millis(10_000);
@@ -148,20 +149,21 @@ pub struct Session {
     calls: u64,
     id: Option<SessionId>,
     link: Link,
-    /// Whether the client has had a connection since it started or since its last session expired.
+    /// Whether the ZooKeeper client has been connected before. Reset when its session expires.
     connected_before: bool,
     /// The highest zxid seen in any response.
     zxid: i64,
     watched: Watched,
     in_flight: VecDeque<(CallId, Sent)>,
-    /// The submitted groups of operations that have not completed, in order. The field `answered` is the ticket number
-    /// of the first group.
+    /// The submitted groups of ZooKeeper operations that have not completed, in order. Groups are numbered
+    /// consecutively, and the field `answered` holds the number of the first one.
     submissions: VecDeque<Submission>,
     answered: u64,
 }
 
 impl Session {
-    /// Creates a client that has not connected yet. Its requests use `CallId::new(part, _)`.
+    /// Creates a ZooKeeper client that has not connected yet. `part` goes into its request ids (`CallId`), to
+    /// distinguish them from those of the node's other components.
     pub fn new(timeout: Micros, part: u8) -> Session {
         Session {
             timeout,
@@ -384,7 +386,8 @@ impl Session {
         ping_interval(self.timeout)
     }
 
-    /// Shifts the session's periodic ping by `phase`, so that ZooKeeper clients do not all ping at the same time.
+    /// Shifts the session's periodic ping by the delay that `phase` returns, so that ZooKeeper clients do not all ping
+    /// at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let last = now - phase(Periodic::Session, self.ping_interval());
         if let Link::Live { heard, sent } = &mut self.link {

@@ -36,7 +36,8 @@ pub(super) struct Sessions {
     opened: i64,
     /// The time of one ZooKeeper tick. All other ticks are a multiple of `tickTime` away from it.
     a_tick: Time,
-    /// The earliest expiry of any session. Cached, because it is read at every step and changes about once per tick.
+    /// The earliest expiry time of any ZooKeeper session. Cached, because the simulator reads it after every event and
+    /// it changes only about once per tick.
     next_expiry: Option<Time>,
 }
 

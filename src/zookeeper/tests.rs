@@ -24,7 +24,8 @@ impl Server {
         self.env.step(&mut self.zookeeper, input)
     }
 
-    /// Sends a request to ZooKeeper and returns the server's effects in order, without the diagnostic events.
+    /// Sends a request to ZooKeeper and returns the server's outputs, such as responses and watch notifications, in
+    /// order. Diagnostic events are omitted.
     fn effects(&mut self, client: u32, request: ZooKeeperRequest) -> Vec<Effect> {
         let request = Input::Request {
             reply_to: ReplyTo { connection: ConnectionId(client), ordinal: 0 },
@@ -100,7 +101,7 @@ fn state(leader: i32) -> ZnodeData {
     })
 }
 
-/// Returns the watch notifications among the effects, as `(connection, path, kind)`.
+/// Returns the watch notifications among the server's outputs, as `(connection, path, kind)`.
 fn pushed(effects: &[Effect]) -> Vec<(u32, &str, WatchKind)> {
     let pushed = effects.iter().filter_map(|effect| match effect {
         Effect::Push { connection, event } => Some((connection.0, &*event.path, event.kind)),
@@ -467,7 +468,7 @@ fn notes_tell_what_happened_in_order() {
     assert_eq!(fired, Some(("/controller", WatchKind::Deleted, NodeId(2))));
 }
 
-/// Returns the names of the diagnostic events among the effects, in order.
+/// Returns the names of the diagnostic events among the server's outputs, in order.
 fn names(effects: &[Effect]) -> Vec<&'static str> {
     let notes = effects.iter().filter_map(|effect| match effect {
         Effect::Note(note) => Some(note.name()),

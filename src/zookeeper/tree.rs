@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The root's path.
 const ROOT: &str = "/";
 
-/// The number of recent changes to partition states and assignments that are remembered. It exceeds the number that one
+/// How many recent changes to partition states and assignments the znode tree remembers. This is more than a single
 /// simulation event makes.
 const RECENT: usize = 64;
 
@@ -135,8 +135,8 @@ impl Tree {
         self.assignments_version
     }
 
-    /// Returns, sorted, the partitions whose state or assignment may have changed since `states_version` was `version`.
-    /// Returns `None` if that version is too old or any partition may have changed.
+    /// Returns, sorted, the partitions whose state or assignment may have changed after the counter `states_version`
+    /// had the value `version`. Returns `None` if that value is too old, or if any partition may have changed.
     pub fn changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         let count = usize::try_from(self.states_version.checked_sub(version)?).ok()?;
         let first = self.recent.len().checked_sub(count)?;

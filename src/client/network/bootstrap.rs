@@ -23,7 +23,8 @@ pub(super) struct Bootstrap {
     trigger: Option<Micros>,
     /// When the client rebootstraps unless the pending metadata update succeeds first.
     pub(super) triggers_at: Time,
-    /// The brokers whose connection was only used to bootstrap. `None` if the client does not distinguish them.
+    /// The brokers whose connection the client has used only to bootstrap. `None` if this client treats bootstrap
+    /// connections like any other connection.
     connections: Option<Vec<NodeId>>,
 }
 

@@ -22,11 +22,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub(super) struct Claimed<'a> {
     /// The partitions that each member validly owns.
     pub(super) owned: Assigned<'a>,
-    /// The partitions that several members claim in the same generation. They count as unowned.
+    /// The partitions that several members claim to own in the same generation. The assignor treats them as having no
+    /// owner.
     pub(super) doubly: JavaSet<TopicPartition>,
 }
 
-/// An assignment, and the partitions in it that another member must revoke first.
+/// A partition assignment, together with the partitions in it that their previous owner must revoke first.
 pub(super) struct ConstrainedAssignment<'a> {
     pub(super) assigned: Assigned<'a>,
     pub(super) transferring: BTreeMap<TopicPartition, &'a str>,
@@ -162,12 +163,13 @@ struct Quotas<'r, 'a> {
     racks: &'r RackInfo<'a>,
     min: usize,
     max: usize,
-    /// The number of members that must get more than the minimum quota. Zero if the partitions divide evenly.
+    /// The number of group members that must get more than the minimum quota of partitions. Zero if the partitions
+    /// divide evenly among the members.
     more_expected: usize,
-    /// The number of members that have more than the minimum quota so far.
+    /// The number of group members that have been assigned more than the minimum quota of partitions so far.
     more: usize,
-    /// The members below the minimum quota of partitions. `at_min` lists those exactly at the quota that may still get
-    /// one more.
+    /// The group members that have fewer partitions than the minimum quota. The field `at_min` lists the members that
+    /// are exactly at the quota and may still get one more partition.
     under_min: Vec<&'a str>,
     at_min: VecDeque<&'a str>,
     /// Whether the assignor has the fixes of KAFKA-15170: rack-aware assignment counts the members above the minimum

@@ -16,8 +16,8 @@ use super::{Assigned, Group, Thrown, remove_first};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// For each partition, the member that claims to have owned it in an older generation than its current owner, and that
-/// generation.
+/// The previous owner of each partition, with the generation in which it owned the partition. That generation is older
+/// than the current owner's.
 pub(super) type Previous<'a> = JavaMap<TopicPartition, (&'a str, i32)>;
 
 /// Members sorted by their number of partitions, then by member id (`SubscriptionComparator`).
@@ -139,7 +139,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
             && topics.all(|topics| Some(topics) == first_topics)
     }
 
-    /// Orders partitions by repeatedly taking one from the most loaded member. Unassigned partitions come last.
+    /// Orders partitions by repeatedly taking one from the group member that has the most. Unassigned partitions come
+    /// last.
     fn sort_by_load(&self) -> Vec<TopicPartition> {
         let mut left = self.current.clone();
         for (_, partitions) in left.iter_mut() {
@@ -216,8 +217,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         without(sorted, &kept)
     }
 
-    /// Assigns a partition to the least loaded subscriber. With `near`, skips subscribers whose rack has no replica of
-    /// the partition. Returns whether a subscriber was found.
+    /// Assigns a partition to the subscriber with the fewest partitions. If `near` is true, skips subscribers whose
+    /// rack has no replica of the partition. Returns whether a subscriber was found.
     fn assign_one(&mut self, partition: TopicPartition, near: bool) -> Result<bool, Thrown> {
         let fits = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
@@ -252,7 +253,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         for partition in left {
             self.assign_one(partition, false)?;
         }
-        // Exclude partitions with only one possible owner, and members that can neither give nor take a partition.
+        // Leave out of the balancing the partitions that have only one possible owner, and the members that can neither
+        // give up nor receive a partition.
         let movable = |partition: &TopicPartition| self.members_of(partition.topic).len() >= 2;
         sorted.retain(movable);
         unassigned.retain(movable);
@@ -375,8 +377,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         if !may_move {
             return Ok(false);
         }
-        // The partition moves to the least loaded subscriber, which need not be the member whose low load triggered the
-        // move.
+        // The partition moves to the subscriber with the fewest partitions. That may not be the same underloaded member
+        // that triggered the move.
         let takes = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
         };
@@ -424,8 +426,9 @@ fn score(assigned: &Assigned<'_>) -> usize {
     pairs.sum()
 }
 
-/// Returns the partitions of `all` that are not in `assigned`. Both must be sorted in the same way. As in Kafka, the
-/// lists are compared in a single pass, so matching stops at a duplicate in `assigned` or an entry that `all` lacks.
+/// Returns the partitions of `all` that are not in `assigned`. Both lists must be sorted in the same way, because they
+/// are compared in a single pass, as in Kafka. If `assigned` has a duplicate or a partition that is not in `all`, none
+/// of its later entries are matched.
 pub(super) fn without(all: &[TopicPartition], assigned: &[TopicPartition]) -> Vec<TopicPartition> {
     let mut next = assigned.iter().peekable();
     let mut left = Vec::new();

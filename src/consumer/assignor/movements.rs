@@ -60,8 +60,9 @@ impl<'a> PartitionMovements<'a> {
         }
     }
 
-    /// Returns the partition that the sticky assignor should actually move: a partition of the same topic that earlier
-    /// moved in the opposite direction, or else `partition`.
+    /// Returns the partition that the sticky assignor should actually move between two members. If a partition of the
+    /// same topic earlier moved between them in the opposite direction, that one is returned. Otherwise `partition` is
+    /// returned.
     pub(super) fn actual(
         &self,
         partition: TopicPartition,

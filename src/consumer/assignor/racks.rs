@@ -4,7 +4,8 @@ use super::Group;
 use crate::ids::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Whether rack-aware assignment applies: some member's rack has a replica, and not every partition is in all racks.
+/// Whether rack-aware assignment applies. It does if a replica is in the rack of at least one group member, and at
+/// least one partition does not have replicas in all racks.
 pub(super) fn is_rack_aware<'r, 'a: 'r>(
     consumer_racks: &BTreeSet<&str>,
     racks: impl Iterator<Item = &'r BTreeSet<&'a str>> + Clone,
@@ -18,8 +19,8 @@ pub(super) fn is_rack_aware<'r, 'a: 'r>(
 pub(super) struct RackInfo<'a> {
     consumer_racks: BTreeMap<&'a str, &'a str>,
     partition_racks: BTreeMap<TopicPartition, BTreeSet<&'a str>>,
-    /// For each partition, the number of members in a rack with one of its replicas. If any member has a rack, this
-    /// affects the order of partitions, even if rack-aware assignment does not apply.
+    /// For each partition, the number of group members whose rack has one of its replicas. The sticky assignor sorts
+    /// partitions by this number whenever a member has a rack, even if rack-aware assignment does not apply.
     members_near: BTreeMap<TopicPartition, usize>,
 }
 
@@ -73,7 +74,7 @@ impl<'a> RackInfo<'a> {
         self.rack(member).is_some_and(|rack| !self.has_replica(rack, partition))
     }
 
-    /// Sorts partitions by the number of members in their replicas' racks, fewest first.
+    /// Sorts partitions by how many group members are in a rack with one of the partition's replicas, fewest first.
     pub(super) fn sort_by_members_near(&self, partitions: &mut [TopicPartition]) {
         if !self.members_near.is_empty() {
             partitions.sort_by_key(|partition| self.members_near.get(partition).copied().unwrap_or(0));

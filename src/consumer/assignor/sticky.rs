@@ -48,8 +48,8 @@ impl Claims {
         }
     }
 
-    /// Returns the partitions that a member claims to own, as Kafka decodes them once the user data buffer has already
-    /// been consumed.
+    /// Returns the partitions that a member claims to own, as Kafka's sticky assignor sees them when it reads the
+    /// member's user data a second time. The first read has consumed the buffer, so the user data appears empty.
     fn of_read_bytes(self, subscription: &Subscription) -> MemberData {
         match self {
             Claims::UserData => MemberData { partitions: Vec::new(), generation: None },
@@ -104,8 +104,9 @@ pub(super) fn assign<'a>(
     Ok(Outcome { assigned, transferring: None })
 }
 
-/// Returns the newest and the second newest ownership claim on each partition (up to 2.8). Up to 2.2 all claims count
-/// as current. `read` lists the members whose user data has already been consumed.
+/// Returns each partition's current and previous owner: the members that claim it with the newest and the second newest
+/// generation (up to 2.8). Up to 2.2 every member that claims a partition counts as a current owner. `read` lists the
+/// members whose user data buffer has already been consumed.
 fn claims_by_generation<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -152,9 +153,9 @@ fn claims_by_generation<'a>(
     (current, previous)
 }
 
-/// Returns the partitions that each member owns, and the members that come before the first one with a different
-/// subscription: all members, if the subscriptions are equal (`allSubscriptionsEqual`). Releases differ in how they
-/// treat claims from older generations and duplicate claims.
+/// Returns the partitions that each member owns, and the members that were examined before one with a different
+/// subscription was found (`allSubscriptionsEqual`). If all subscriptions are equal, that is every member. Releases
+/// differ in how they treat ownership claims from older generations, and partitions that several members claim.
 fn owned_partitions<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -168,8 +169,8 @@ fn owned_partitions<'a>(
     let (mut read, mut all_equal) = (BTreeSet::new(), true);
     for (member, subscription) in group.subscriptions.iter() {
         if topics.is_empty() {
-            // As in Kafka, an empty set of topics counts as not yet initialised, so the next member's subscription
-            // fills it.
+            // As in Kafka, an empty set of subscribed topics counts as uninitialised, so the set is filled from the
+            // next member's subscription.
             topics.extend(&subscription.topics);
         } else if subscription.topics.len() != topics.len()
             || !subscription.topics.iter().all(|topic| topics.contains(topic))

@@ -33,8 +33,9 @@ impl Membership {
         self.group_topics.iter().flatten().copied()
     }
 
-    /// Handles a metadata update. The group leader rejoins if the partitions differ from those that it assigned. It
-    /// compares all topics of the group, or only its own topics once it has started to rejoin.
+    /// Handles a metadata update. The group leader rejoins if the topics' partitions have changed after it computed the
+    /// assignment. It normally checks all topics of the group. Once it has started to rejoin, it checks only the topics
+    /// that it subscribes to.
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
         let Some(assignment_snapshot) = &self.assignment_snapshot else { return };
         let now = self.snapshot(topics);

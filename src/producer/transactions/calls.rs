@@ -181,8 +181,8 @@ impl Transactions {
         Ok(CallProgress::Waits(operation))
     }
 
-    /// Queues EndTxn, followed by an epoch bump if one is needed. Returns the id of the operation that completes with
-    /// the last of these requests.
+    /// Queues EndTxn, followed by a producer epoch bump if one is needed. Returns the id of the commit or abort
+    /// operation, which completes when the last of these requests does.
     fn end(&mut self, committed: bool) -> Operation {
         self.add_new_partitions();
         let is_v2 = self.level.is_v2();

@@ -40,8 +40,8 @@ pub(super) fn as_thrown(error: KafkaError) -> ClientError {
     }
 }
 
-/// Returns the release-dependent `rule` for a diagnostic event to cite, if another value of the rule would have changed
-/// the result of `decision`.
+/// Returns `rule`, a behaviour that differs between Kafka releases, if another of its values would change the result of
+/// `decision`. A diagnostic event can then name the rule as the cause.
 pub(super) fn deciding_rule<R: Rule, T: PartialEq>(rule: R, decision: impl Fn(R) -> T) -> Option<Decided> {
     let own = decision(rule);
     R::VALUES.iter().any(|(other, _)| decision(*other) != own).then(|| Decided::by(rule))
@@ -56,7 +56,7 @@ impl Transactions {
 }
 
 impl Producer {
-    /// Moves the transaction to the abortable or the fatal error state, as `verdict` says.
+    /// Moves the transaction to the abortable or the fatal error state. The argument `verdict` selects which.
     pub(super) fn fail_transaction(
         &mut self,
         verdict: Verdict,
@@ -140,7 +140,8 @@ impl Producer {
         }
     }
 
-    /// Whether a transactional producer waits for in-flight batches to show if an expired batch is in the log.
+    /// Whether a transactional producer waits for the responses to its in-flight batches, to learn whether an expired
+    /// batch was appended to the log.
     pub(in crate::producer) fn waits_to_resolve(&self) -> bool {
         let own = self.transactions.as_deref();
         own.is_some_and(|own| own.rules.lost_sequence.given_up(true) == GivenUp::AbortsInNewEpoch)

@@ -159,8 +159,8 @@ impl Transactions {
 
     /// Records the `transaction.version` that a newly connected broker reports.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
-        // A broker that has just started may not know the `transaction.version` level yet. Kafka detects that by the
-        // finalized features epoch.
+        // Keep the highest reported `transaction.version` level, because a broker that has just started may not know
+        // the level yet. Kafka compares the finalized features epoch instead.
         if self.level.is_known {
             self.level.reported = self.level.reported.max(transaction_version);
         }
@@ -230,8 +230,9 @@ impl Producer {
         self.transactions.as_ref().map(|transactions| transactions.id.clone())
     }
 
-    /// Returns the Produce version to use, given the newest version that both sides support. The versions in which
-    /// leaders add partitions to the transaction need `transaction.version` 2.
+    /// Returns the Produce version to use, given the newest version that the producer and the broker both support. The
+    /// newer versions, in which the leader adds the partition to the transaction, are used only with
+    /// `transaction.version` 2.
     pub(super) fn produce_version(&self, known: i16) -> i16 {
         use crate::messages::produce::ADDS_PARTITIONS;
         match &self.transactions {
@@ -276,7 +277,7 @@ impl Producer {
     }
 
     /// Runs the application's queued calls and sends the next coordinator request. If batches must not be sent now,
-    /// returns the time to try again as an error.
+    /// returns `Err` with the time to try again.
     pub(super) fn run_transactions(&mut self, env: &mut crate::node::Env<'_>) -> Result<(), Time> {
         if self.transactions.is_none() {
             return Ok(());

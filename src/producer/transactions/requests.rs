@@ -231,8 +231,8 @@ impl Transactions {
 }
 
 impl Producer {
-    /// Sends the next coordinator request, if none is in flight. If batches must not be sent now, returns the time to
-    /// try again as an error.
+    /// Sends the next coordinator request, if none is in flight. If batches must not be sent now, returns `Err` with
+    /// the time to try again.
     pub(super) fn send_next_request(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         loop {
             self.fail_batches(env);

@@ -99,7 +99,8 @@ impl Producer {
                 let left: Vec<_> =
                     offsets.iter().filter(|offset| !is_committed(offset.partition)).cloned().collect();
                 let errors = || answer.partitions.iter().filter_map(|(_, error)| *error);
-                // A non-retriable error takes precedence, then an error that says that the coordinator has moved.
+                // If the response has several errors, a non-retriable one takes precedence, then one that says that the
+                // coordinator has moved.
                 let first = errors().find(|error| !error.is_retriable());
                 let moved = || errors().find(|error| has_moved(&job, *error));
                 match first.or_else(moved).or_else(|| errors().next()) {

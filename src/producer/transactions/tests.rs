@@ -30,7 +30,7 @@ fn call(bench: &mut ProducerBench, command: TransactionCommand) {
     bench.command(Command::Transaction(command));
 }
 
-/// Returns the results of the transactional calls that have returned since this function was last called.
+/// Returns the results of the transactional calls that have returned after the previous call of this function.
 fn call_results(bench: &mut ProducerBench) -> Vec<(TransactionCall, Result<(), ClientError>)> {
     let call_results = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Transaction { call, result } => (call, result),
@@ -156,8 +156,8 @@ fn an_abort_fails_what_was_never_sent() {
 #[test]
 fn a_producer_with_a_stale_epoch_gets_the_errors_measured_on_kafka() {
     let because = ClientError::Because(KafkaError::ProducerFenced);
-    // Each row has the errors that the release throws from `send()`, a commit, an abort, a begin, and a second
-    // `send()`.
+    // Each row has a Kafka release and the errors that its producer throws from these calls, in order: `send()`,
+    // commit, abort, begin, and a second `send()`.
     for (release, expected) in [
         ("0.11.0", [FENCED, because, because, because, because]),
         ("2.4", [FENCED, FENCED, FENCED, FENCED, because]),
