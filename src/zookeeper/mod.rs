@@ -184,7 +184,7 @@ impl ZooKeeper {
         }
     }
 
-    /// Shifts ZooKeeper's periodic events, so that they do not all happen at the same time. `phase` gives the offset
+    /// Shifts ZooKeeper's periodic events, so that they do not all happen at the same time. `phase` gives the shift
     /// of the server's session expiry ticks, and `of_client` the shift of each client's pings.
     pub fn shift_phases(
         &mut self,
