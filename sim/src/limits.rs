@@ -42,25 +42,25 @@ limits! {
     CLIENTS: usize = 2_000, "producers and consumers together",
         "each client has its own connections, metadata and timers";
     CLIENT_NUMBER: u32 = 9_999, "number in the name of a client",
-        "names stay short enough for the columns of a story";
+        "client names must fit the columns of the printed output";
     THREADS: u32 = 1_000, "threads of an application",
         "real thread pools are smaller";
     STEP_RECORDS: u64 = 1_000_000, "records that one step sends",
-        "each record is kept for the final audit";
+        "each record is kept in memory to check its final state";
     STEP_BYTES: u64 = 100_000_000, "bytes that one step sends",
         "logs are stored in memory, byte for byte";
     RECORDS: u64 = 5_000_000, "records that all steps send together",
-        "each record is kept for the final audit";
+        "each record is kept in memory to check its final state";
     BYTES: u64 = 500_000_000, "bytes that all steps send together",
         "logs are stored in memory, byte for byte";
-    SEND_RECORDS: u64 = 10_000, "records in one send of a `workload`",
-        "the records of one send share a batch";
-    VALUE_BYTES: u64 = 1_000_000, "bytes of a value",
+    SEND_RECORDS: u64 = 10_000, "records in one batch of a `workload`",
+        "a `workload` puts these records into a single batch";
+    VALUE_BYTES: u64 = 1_000_000, "bytes of a record value",
         "Kafka's default `max.request.size` is only slightly larger";
     FACTOR: u64 = 1_000_000, "factor by which a processor or a disk is slowed down",
-        "anything slower is effectively stopped";
+        "a slower processor or disk is effectively stopped";
     LONGEST_SPAN: Micros = Micros(24 * 3600 * 1_000_000), "a duration",
-        "a larger value probably has the wrong unit";
+        "a longer duration probably has the wrong unit";
 }
 
 /// Formats the value of a limit for the documentation.
@@ -97,7 +97,7 @@ pub fn all() -> Vec<Limit> {
     );
     let ending = [
         Limit {
-            what: "events of a run",
+            what: "simulator events of a run",
             most: events.shown(),
             why: "a run that never becomes idle must still end",
         },

@@ -97,7 +97,7 @@ pub enum Command {
     Explore(Explore),
     /// Combine the results of a search that ran in parts on several machines.
     Sum(Sum),
-    /// Rerun a failing trial that `trial explore` found, and print the events before the failure.
+    /// Rerun a failing trial (random test run) that `trial explore` found, and print the events before the failure.
     Replay(Replay),
     /// Show the bug catalogue: the Kafka bugs that random trials find, and failures without a known cause.
     Museum(Museum),
@@ -146,7 +146,8 @@ pub struct Run {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Run every seed from A up to, but not including, B, and print a table of results instead of one run's story.
+    /// Run every seed from A up to, but not including, B, and print a table of results instead of the events of one
+    /// run.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
     /// The release-dependent rules to override.
@@ -158,15 +159,16 @@ pub struct Run {
     /// Collect broker and client metrics, and print them at the end under their Kafka names.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
-    /// Instead of the run's story, print where the run spends real time: by node type and message, checks, and network.
+    /// Print a profile instead of the run's events: the real time spent per node type and message, in checks, and in
+    /// the network.
     #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]
     pub timings: bool,
     /// Write the final contents of every disk into a directory, in the format that `kafka-dump-log.sh` reads. With one
-    /// file, only the run whose story is printed is written. With several runs, each gets a subdirectory.
+    /// scenario file, only the disks of the printed run are written. With several runs, each gets a subdirectory.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
-    /// The level of detail of the run's story [default: story]. With `--format json`, this option adds the story to the
-    /// JSON.
+    /// The level of detail at which the run's events are printed [default: story]. With `--format json`, this option
+    /// adds the events to the JSON.
     #[arg(long, value_enum)]
     pub zoom: Option<Zoom>,
     /// The output format: text, or one JSON object per run.
@@ -269,7 +271,7 @@ pub enum SweepFormat {
   trial shrink truncation/high-watermark --era 0.10.2 --property leader-completeness --budget 10s
 
 `shrink` accepts the output of `trial explore`: a file (`trial shrink found/2.8.0-elections-4711.json`), or the \
-arguments of a replay line (`trial shrink era=2.8.0 profile=elections seed=4711`). The shrunk scenario violates the \
+arguments of a `trial replay` line (`trial shrink era=2.8.0 profile=elections seed=4711`). The shrunk scenario violates the \
 same property, and the same rule of a later release fixes it. It has a verdict for every release, and contains the \
 rules given with --rule. The same input gives the same output, unless the search runs out of time, which the output \
 reports.
@@ -278,8 +280,8 @@ pub struct Shrink {
     /// The failing scenario, and the failure to preserve.
     #[command(flatten)]
     pub failing: Failing,
-    /// The time limit of the search. Afterwards the result is run in every release and with 100 seeds (20 if the search
-    /// stopped early), which takes extra time.
+    /// The time limit for shrinking. The shrunk scenario is then run in every release and with 100 seeds (20 if
+    /// shrinking stopped early), which takes extra time.
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = time)]
     pub budget: Duration,
     /// The maximum number of candidate scenarios to try.
@@ -293,7 +295,7 @@ pub struct Shrink {
 /// The arguments that select a failing scenario and one of its failures.
 #[derive(Args, Debug)]
 pub struct Failing {
-    /// A scenario that fails, or the arguments of a replay line that `trial explore` printed.
+    /// A scenario that fails, or the arguments of a `trial replay era=…` line that `trial explore` printed.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
     /// The release and seed of the run.
@@ -322,7 +324,7 @@ pub struct Why {
     /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
-    /// The number of points in time from which the run is continued with different random choices.
+    /// The number of points in time at which `trial why` branches the failing run, to see how often it still fails.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
     /// The number of random continuations of the run to try from each point in time; 0 skips this analysis.
@@ -355,7 +357,7 @@ pub struct Compare {
     pub show: bool,
 }
 
-/// Search for bugs with random trials.
+/// Search for bugs with trials: runs of randomly generated scenarios.
 #[derive(Args, Debug)]
 #[command(after_help = explore_help())]
 pub struct Explore {
@@ -366,18 +368,18 @@ pub struct Explore {
     /// The kinds of faults to inject. The profiles are listed below.
     #[arg(long, default_value = Profile::default().name())]
     pub profile: String,
-    /// The number of trials. The default is 1000, unless --for is given.
+    /// The number of random scenarios (trials) to run. The default is 1000, unless --for is given.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
     /// How long to search: `90s`, `10m`, `2h`. With --trials, whichever is reached first ends the search.
     #[arg(long = "for", value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub during: Option<Duration>,
-    /// The seed of the first trial. Later trials use the following seeds.
+    /// The random seed of the first trial. Each further trial uses the next seed.
     #[arg(long, default_value_t = FIRST_SEED, allow_negative_numbers = true, value_parser = seed)]
     pub seed: u64,
-    /// Run only part K of N, and write its result into the --found directory for `trial sum`. With `auto/N`, K comes
-    /// from a Kubernetes Indexed Job, a Slurm array or GNU parallel. --trials applies to the whole search, --for to
-    /// each part.
+    /// Split the search into N parts, run only part K, and write its result into the --found directory for `trial sum`.
+    /// With `auto/N`, K comes from a Kubernetes Indexed Job, a Slurm array or GNU parallel. --trials applies to the
+    /// whole search, --for to each part.
     #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = part, conflicts_with = "twice")]
     pub part: Option<Part>,
     /// The number of parallel trials.
@@ -395,8 +397,8 @@ pub struct Explore {
     /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Also print which release rules, events, faults and partition changes the trials covered, and which never
-    /// occurred.
+    /// Also print a coverage report: which release-dependent rules, events, faults and partition changes occurred in
+    /// the trials, and which never did.
     #[arg(long)]
     pub coverage: bool,
     /// The directory for the scenario files of failing trials.
@@ -418,7 +420,7 @@ pub struct Explore {
   trial replay truncation/high-watermark --until 500 --last 100
   trial replay truncation/high-watermark --property leader-completeness
 
-`replay` accepts the output of `trial explore`: a replay line, or a scenario file \
+`replay` accepts the output of `trial explore`: a `trial replay era=…` line, or a scenario file \
 (`found/2.8.0-elections-4711.json`). A replay line generates the plan again; one version of Trial generates the \
 same plan on every machine. A file lists the steps that ran, so it does not depend on the plan generator. Both give \
 the same hash.
@@ -428,21 +430,21 @@ the failure, `replay` reports that, and runs the same plan with other seeds to f
 Exit codes: 0 the run holds, 1 a property is violated or a recorded failure is not reproduced, 2 bad input, such as \
 a line for which this version generates a different plan.")]
 pub struct Replay {
-    /// The arguments of a replay line that `trial explore` printed, or a scenario file.
+    /// The arguments of a `trial replay era=…` line that `trial explore` printed, or a scenario file.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
-    /// Run the same generated scenario with this seed. (Changing `seed=` in a replay line generates a different
+    /// Run the same generated scenario with this seed. (Changing the `seed=` argument instead generates a different
     /// scenario.)
     #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
     pub seed: Option<u64>,
-    /// Print the run's story up to this event number. By default the story ends at the first violation.
+    /// Print the run's events up to this event number. By default the output ends at the first property violation.
     #[arg(long, value_name = "EVENT", allow_negative_numbers = true, value_parser = event)]
     pub until: Option<u64>,
     /// Print only the last N lines of the run's story.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
     pub last: Option<usize>,
-    /// End the run's story at the first violation of this property. May be given several times. A replay line already
-    /// names its property.
+    /// Stop printing events at the first violation of this property. May be given several times. A line printed by
+    /// `trial explore` already names its property.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
     /// The level of detail of the run's story.
@@ -471,13 +473,14 @@ counts.
 Exit codes: 0 every failing trial has a known cause, 1 a failure is unattributed or (with --planted) a planted bug \
 is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
 pub struct Museum {
-    /// The results file. The default is `museum.json`, or the built-in results if that file does not exist.
+    /// The file that stores the bug catalogue's trial counts. The default is `museum.json`, or the built-in counts if
+    /// that file does not exist.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// Run this many more trials of each release, cycling through all profiles and base seeds.
+    /// Run this many more random trials of each release, cycling through all fault profiles and starting seeds.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// Replace stale trial counts (from a version of Trial that generates different scenarios) even if the new run has
+    /// Replace the stored trial counts of a Trial version that generates different scenarios, even if the new run has
     /// fewer trials.
     #[arg(long, requires = "trials")]
     pub anew: bool,
@@ -491,7 +494,7 @@ pub struct Museum {
     /// is found.
     #[arg(long)]
     pub planted: bool,
-    /// Shrink one trial of each bug that has no shrunk scenario yet, with this time limit for each.
+    /// For each catalogued bug that has no minimal scenario yet, shrink one failing trial within this time limit.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub shrink: Option<Duration>,
     /// The number of parallel trials.

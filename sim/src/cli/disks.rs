@@ -1,8 +1,8 @@
 //! `--disks DIR`: writes the simulated disks of runs to real directories.
 //!
 //! A single run writes a directory for each node into DIR. With several runs, each run gets `NAME/ERA/seed-SEED`. Next
-//! to the node directories is a list of all written files ([`LIST`]). The next call replaces only the listed files, and
-//! refuses a directory that contains any other file.
+//! to the node directories is a list of all written files ([`LIST`]). A later `--disks` command replaces only the
+//! listed files, and refuses a directory that contains any other file.
 
 use super::out::Out;
 use crate::scenario::problem::Problem;
@@ -29,7 +29,7 @@ fn cannot(what: &str, path: &Path, error: &io::Error) -> Problem {
 }
 
 impl Disks {
-    /// Removes the files that an earlier call wrote into the directory.
+    /// Removes the files that an earlier `--disks` command wrote into the directory.
     ///
     /// # Errors
     /// If the directory contains any other file.

@@ -101,7 +101,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
 /// Runs many scenarios, and prints the distinct results of each scenario with the releases that produce them.
 fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outcome, Problem> {
     let directory = match &arguments.files[..] {
-        // A single argument that yields many scenarios is a directory.
+        // If one command-line argument yields many scenarios, that argument is a directory.
         [one] => builtin::locate(one).display().to_string(),
         _ => String::new(),
     };
@@ -123,7 +123,7 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
             let result = run_trial(ready, &ready.eras[era], seed_of(ready, None), record)?;
             let cell = match result.unmet {
                 Some(_) => Cell::NotReached,
-                // With `--set`, the run continued past a step whose expectation was not met.
+                // A step's expectation was not met, but the run continued because `--set` was given.
                 None if !result.missed.is_empty() => Cell::NotReached,
                 None => Cell::Came(result.verdict.clone()),
             };

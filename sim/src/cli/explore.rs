@@ -142,14 +142,14 @@ fn run_trials(
             }
         };
         let alike = summary.take(&outcome);
-        bar.set_message(format!("{} events, {} fail", summary.events, summary.failing));
+        bar.set_message(format!("{} events, {} trials fail", summary.events, summary.failing));
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, arguments.format == Format::Text)
         {
             // Print the `trial replay` command first: it reproduces the trial even if the scenario file cannot be
             // written.
             bar.suspend(|| out.line(&line));
-            // A search may be split into thousands of parts, so each part writes only its shortest failing scenarios.
+            // With `--part`, write only the shortest failing scenarios, because a search may have thousands of parts.
             if alike < FILES_OF_A_KIND && arguments.part.is_none() {
                 files.keep(&outcome);
             }
@@ -204,8 +204,11 @@ impl Files {
         }
         let others = self.refused.len().saturating_sub(1);
         let first = self.refused.into_values().next()?;
-        let first =
-            if others > 0 { first.help(format!("{others} more files could not be written")) } else { first };
-        Some(first.help("the replay lines above still reproduce these trials"))
+        let first = if others > 0 {
+            first.help(format!("{others} more scenario files could not be written"))
+        } else {
+            first
+        };
+        Some(first.help("the `trial replay` commands above still reproduce these trials"))
     }
 }

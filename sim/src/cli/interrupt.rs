@@ -6,7 +6,7 @@ use crate::scenario::problem::Problem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// A signal within this time after the first one is ignored as a duplicate.
+/// A second Ctrl-C signal within this time after the first one is ignored as a duplicate.
 const TOGETHER: Duration = Duration::from_secs(1);
 
 static STOP: AtomicBool = AtomicBool::new(false);

@@ -28,8 +28,8 @@ use std::time::Duration;
 
 /// The results file is saved at least this often.
 const SAVE: Duration = Duration::from_secs(20);
-/// The maximum number of failing trials of one bug to shrink. Another trial is tried if the shrunk scenario fails
-/// because of a different bug.
+/// The maximum number of attempts to get a minimal scenario for one bug. If a shrunk scenario fails because of a
+/// different bug, the next attempt shrinks another failing trial.
 const ATTEMPTS: usize = 3;
 /// The maximum number of candidate scenarios that the shrinker tries.
 const TRIES: u64 = 100_000;
@@ -71,14 +71,15 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
             return Err(Problem::new(format!("the category `{wing}` does not cover release {release}"))
                 .help(format!("expected a release from {} to {}", all[0], wing.newest())));
         }
-        // Only an existing results file can lose trial counts: a new file with fewer trials does not replace the
-        // built-in results.
+        // Check for a loss of stored trial counts only if the results file exists. Creating a new file does not affect
+        // the built-in results.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             session.check_no_trials_are_lost(&book, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
-            // Remove the stored trial counts of releases that their bug category does not search, because those trials
-            // cannot be rerun. Do so only for the categories and releases that this command selects.
+            // Each bug category is searched only in certain releases. Remove stored trial counts for other releases,
+            // because those trials cannot be rerun. Do so only for the categories and releases that this command
+            // selects.
             book.rungs.retain(|rung| {
                 let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
                 let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
@@ -149,8 +150,8 @@ impl Session<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Checks that stale trial counts in the results file would be replaced by at least as many trials. A user who adds
-    /// trials to a file does not expect it to have fewer afterwards.
+    /// Checks that the command does not reduce the number of trials in the results file. Counts from a Trial version
+    /// that generates different scenarios are stale, and are replaced instead of added to.
     ///
     /// # Errors
     /// If the stale counts have more trials, and `--anew` is not given.
@@ -186,7 +187,7 @@ impl Session<'_> {
         let most = fewer.iter().map(|(_, before)| before).max().unwrap_or(before);
         let others = match fewer.len() - 1 {
             0 => String::new(),
-            others => format!(" ({others} more entries are affected too)"),
+            others => format!(" ({others} more entries of the results file are affected too)"),
         };
         Err(Problem::new(format!(
             "the {before} trials of {name} are stale, and would be replaced by only {trials}{others}"

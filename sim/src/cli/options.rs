@@ -69,7 +69,7 @@ pub fn seeds(text: &str) -> Result<Range<u64>, String> {
         return Err(EXPECTED.to_owned());
     }
     if range.end - range.start > MOST_SEEDS {
-        return Err(format!("at most {MOST_SEEDS} seeds at a time"));
+        return Err(format!("the range may have at most {MOST_SEEDS} seeds"));
     }
     Ok(range)
 }
@@ -155,7 +155,7 @@ fn releases() -> &'static [String] {
     KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
 }
 
-/// Returns `NAME=VALUE` for every value of every release-dependent rule, under each name of the rule.
+/// Returns `NAME=VALUE` for every value of every release-dependent rule. A rule with two names is listed under both.
 fn rules() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     let all = || {

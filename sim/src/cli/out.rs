@@ -87,8 +87,8 @@ impl Out {
             .for_each(|note| self.error(&format!("note: {}: {note}\n", ready.parsed.source.name)));
     }
 
-    /// Writes a line about an output file: to standard error if the file is a pipe or a device, which may be
-    /// standard output.
+    /// Prints a message about an output file. If that file is a pipe or a device, it may be standard output itself, so
+    /// the message goes to standard error.
     pub fn about_file(&mut self, file: &Path, line: &str) {
         if is_stream(file) { self.error(&format!("{line}\n")) } else { self.line(line) }
     }

@@ -1,6 +1,6 @@
 //! `trial replay`: reruns a trial from its scenario file or from the line that `trial explore` printed, with the same
-//! hash and the same violation, and prints the events before the violation. If the failure does not occur, `reproduce`
-//! reports that and tries other seeds.
+//! hash and the same violation, and prints the events before the violation. If the failure does not occur, the module
+//! `reproduce` reports that and tries other seeds.
 
 use super::Outcome;
 use super::args::Replay;
@@ -47,7 +47,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let (era, seed) = (first_era(&ready), seed_of(&ready, None));
     let run = |record: bool, until: Option<u64>| -> Result<RunResult, Problem> {
-        // Include event `until` itself, and the checks that run after it.
+        // Keep running through event number `until`, including the property checks after that event.
         let mut onlooker = |world: &World| until.is_none_or(|event| world.events() <= event);
         Ok(run_watched(&ready, era, seed, record, &mut onlooker)?)
     };
@@ -55,7 +55,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(hash) = expected {
         assert_eq!(
             result.hash, hash,
-            "rerunning the executed steps must give the hash of the generated scenario"
+            "rerunning the executed steps must give the same run hash as the generated scenario"
         );
     }
     if arguments.until.is_some_and(|event| event > result.events) {
@@ -115,8 +115,8 @@ pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem>
     let (drawn, ready) = asked.plan_of_its_time();
     asked.check_plan(plan::hash(&drawn.scenario))?;
     let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
-    // If the generated scenario exhausted its budget, there is no hash to expect: the returned scenario has no budget,
-    // and runs longer.
+    // If the generated scenario was stopped at its run limit, there is no hash to expect: the returned scenario has no
+    // such limit, and runs longer.
     let expected = result.unmet.is_none().then_some(result.hash);
     let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
     Ok((ValidScenario::of(realised, &name)?, expected))

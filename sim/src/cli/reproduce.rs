@@ -1,8 +1,8 @@
-//! Checks whether `trial replay` reproduces the failure that a replay line or a scenario file names, and if not, finds
+//! Checks whether `trial replay` reproduces the failure that its arguments or its scenario file name, and if not, finds
 //! other seeds that do.
 //!
-//! A failure depends on exact timing, so a version that models Kafka more closely may lose it for one seed
-//! although the bug is still there.
+//! A failure depends on exact timing. After a change to the simulator, one seed may stop failing although the Kafka bug
+//! is still there.
 
 use super::jobs;
 use super::new::quoted;
@@ -24,13 +24,13 @@ const ENOUGH: usize = 5;
 
 /// The failure that `trial replay` is expected to reproduce, according to its arguments or its scenario file.
 pub struct Recorded {
-    /// The properties that were violated. Empty if the replay line does not name them: then any failure counts.
+    /// The properties that were violated. Empty if the `trial replay` arguments name none: then any failure counts.
     properties: Vec<String>,
 }
 
 impl Recorded {
-    /// Returns the failure that a replay line names, or `None` if the line has neither `plan=` nor `fails=`. Trial
-    /// prints those arguments only for a trial that fails.
+    /// Returns the failure that the `trial replay` arguments name, or `None` if they include neither `plan=` nor
+    /// `fails=`. Trial prints those two arguments only for a trial that fails.
     pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
         match line::recorded_failure(words) {
             Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
@@ -58,7 +58,7 @@ impl Recorded {
     }
 
     /// If the run has none of the expected failures, reports that, lists other seeds that have one, and returns true.
-    /// `what` is the replay line or file name from the command line.
+    /// `what` is the `era=… seed=…` arguments or the file name from the command line.
     pub fn report_if_lost(
         &self,
         ready: &ValidScenario,
@@ -75,14 +75,15 @@ impl Recorded {
         };
         let (version, seed) = (env!("CARGO_PKG_VERSION"), result.seed);
         let text = format!(
-            "This plan no longer fails as recorded: with trial {version} and seed {seed} it does not show {failure}."
+            "This scenario no longer fails as recorded: with trial {version} and seed {seed} it \
+                 does not show {failure}."
         );
         out.line("");
         wrapped(&text, PAGE).iter().for_each(|line| out.line(line));
         let (tried, failing) = self.other_seeds(ready);
         let Some(first) = failing.values().flatten().min() else {
             out.line(&format!(
-                "No seed from 1 to {tried} shows the failure. `trial explore` searches with new plans."
+                "No seed from 1 to {tried} shows the failure. `trial explore` searches with new random scenarios."
             ));
             return true;
         };

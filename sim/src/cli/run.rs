@@ -112,7 +112,7 @@ pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     }
 }
 
-/// Returns the expected result that a run must match, or `None` if the user overrode a release rule or a setting.
+/// Returns the expected result that a run must match, or `None` if the user gave `--rule` or `--set`.
 pub fn demanded<'a>(arguments: &Run, ready: &'a ValidScenario, era: &Era) -> Option<&'a Verdict> {
     if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
         ready.verdict(era)
@@ -140,7 +140,7 @@ fn why_not<'a>(ready: &'a ValidScenario, demanded: Option<&Verdict>, result: &Ru
 pub fn identity(ready: &ValidScenario, era: &Era, seed: u64) -> String {
     let source = &ready.parsed.source;
     let version = env!("CARGO_PKG_VERSION");
-    // A generated plan has no source text to hash.
+    // A randomly generated scenario has no source text to hash.
     let hash = if source.text.is_empty() { String::new() } else { format!(" {:016x}", source.hash()) };
     format!("trial {version}  {}{hash}  era {era}  seed {seed}", source.name)
 }
@@ -168,7 +168,7 @@ fn story(
     out.line(&identity(ready, era, seed));
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
-    // An unmet condition has already been printed, as the result at the end of the run's story.
+    // If the run ended because a step's condition was not met, that was already printed as the run's result.
     let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
     let written = if wanted.is_some() { "as written" } else { "as in the file" };
@@ -259,7 +259,7 @@ fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunRe
         (Some(_), Outcome::AsExpected, _) => AS_WRITTEN.to_owned(),
         (Some(_), _, _) => "NOT AS WRITTEN".to_owned(),
         (None, ..) if !result.missed.is_empty() => ELSEWHERE.to_owned(),
-        (None, _, None) => "no verdict to compare with".to_owned(),
+        (None, _, None) => "the file has no expected result".to_owned(),
         (None, _, Some(written)) if result.unmet.is_none() && fits(written, &result.verdict) => {
             "same verdict as in the file".to_owned()
         }
@@ -268,8 +268,8 @@ fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunRe
     vec![result.era.to_string(), report::in_full(result), as_written + &steps_without_effect(result)]
 }
 
-/// Lists the scenario steps that had no effect in this release but have one in another release. The run's `Verdict`
-/// does not report such steps.
+/// Lists the scenario steps that had no effect in this release, but have an effect in another release. The run's
+/// `Verdict` does not report such steps.
 fn steps_without_effect(result: &RunResult) -> String {
     let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
     if what.is_empty() { String::new() } else { format!(", but {}", what.join(", ")) }
@@ -347,7 +347,9 @@ fn list(
             0 if is_compared => vec!["all as expected".to_owned()],
             0 => vec!["no promise was broken".to_owned()],
             many if is_compared => vec![format!("{many} NOT AS EXPECTED")],
-            many => vec![format!("{many} WITH A BROKEN PROMISE, or with a step not reached")],
+            many => {
+                vec![format!("{many} WITH A BROKEN PROMISE (violated property), or with a step not reached")]
+            }
         };
         if elsewhere > 0 {
             end.push(format!("{elsewhere} NOT AS IN THE FILE"));

@@ -23,7 +23,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 /// The message printed after the first Ctrl-C.
-const STOPPED: &str = "stopped: the smallest scenario so far is run in every release and with several seeds, then written. \
+const STOPPED: &str = "shrinking stopped: the smallest scenario so far is run in every release and with several seeds, then written. \
                        Press Ctrl-C again to exit without it.\n";
 
 /// Runs `trial shrink`.
@@ -54,7 +54,7 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let (saved, run) = shrunk.saved;
     lines.push(format!(
-        "{} tries in {:.1} s, saved states avoided {} % of the events{spent}",
+        "{} candidate scenarios tried in {:.1} s; resuming from saved states skipped {} % of the events{spent}",
         shrunk.tries,
         meter.elapsed().as_secs_f64(),
         saved * 100 / (saved + run).max(1)
@@ -81,15 +81,17 @@ impl Failing {
     }
 }
 
-/// Reads the failing run (scenario, release and seed) from a file or a replay line. Returns that run, the failure that
-/// the user selected (if any), and the number of steps.
+/// Reads the failing run (scenario, release and seed) from a file or from `era=… seed=…` arguments. Returns that run,
+/// the failure that the user selected (if any), and the number of steps.
 pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
     let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;
     let ready = if line::is_line(what) {
         if era.is_some() || seed.is_some() || !rule.is_empty() {
-            return Err(Problem::new("--era, --seed and --rule cannot be combined with a replay line")
-                .help("write them into the line: era=2.8.0 seed=7 rule=NAME=VALUE"));
+            return Err(Problem::new(
+                "--era, --seed and --rule cannot be combined with a `trial replay era=…` line",
+            )
+            .help("give those options as arguments instead: era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let asked = line::read(what)?;
         if let (None, [name, ..]) = (&failure, &asked.question.properties[..]) {

@@ -106,7 +106,7 @@ impl Timings {
             ]
         }));
         format!(
-            "{}\n{millis:.2} ms for {} events and {} ms of virtual time; {} samples of {}\n",
+            "{}\n{millis:.2} ms of real time for {} events and {} ms of virtual time; {} profiler samples from {}\n",
             table(&rows, &[]),
             number(result.events),
             number(result.virtual_millis()),

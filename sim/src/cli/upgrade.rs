@@ -123,8 +123,8 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         (None, Some(effect)) => {
             let fare = if effect.is_worse { "WORSE" } else { "better" };
             let why = match &effect.rules[..] {
-                [] => "No single rule causes this: settings or messages also changed".to_owned(),
-                rules => format!("With this seed, the deciding rule is {}", rules.join(" or ")),
+                [] => "No single rule causes the difference: settings or messages also changed".to_owned(),
+                rules => format!("With this seed, the difference is caused by rule {}", rules.join(" or ")),
             };
             say(2, &format!("The result for clients is {fare} in {}. {why}.", upgrade.to));
         }

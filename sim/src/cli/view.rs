@@ -35,8 +35,8 @@ The page is a single file that opens from disk and loads nothing else. Its URL i
 can send a link to that moment to a colleague who has the file.
 Exit codes: 0 the output is written (even if the run has violations), 2 bad input or a file cannot be written.")]
 pub struct View {
-    /// A scenario file, the name of a built-in story, a recording of a real cluster, or the arguments of a replay line
-    /// from `trial explore`.
+    /// A scenario file, the name of a built-in story, a recording of a real cluster, or the arguments of a `trial
+    /// replay era=…` line from `trial explore`.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
     /// The release and seed of the run.
@@ -128,9 +128,10 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     let text = if line::is_line(what) {
         if !is_plain {
             return Err(Problem::new(
-                "--era, --seed, --rule, --set and --beside cannot be combined with a replay line",
+                "--era, --seed, --rule, --set and --beside cannot be combined with the arguments of \
+                     a `trial replay era=…` line",
             )
-            .help("write them into the line: era=2.8.0 seed=7 rule=NAME=VALUE"));
+            .help("give those options as arguments instead: era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let (ready, _) = from_line(&line::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;
@@ -166,7 +167,7 @@ pub fn written(text: &str, place: Option<&Path>, how: &str, out: &mut Out) -> Re
 fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Result<String, Problem> {
     if !is_plain {
         return Err(Problem::new(format!(
-            "{} is a recording: --era, --seed, --rule, --set and --beside do not apply to it",
+            "{} is a recording of a real cluster: --era, --seed, --rule, --set and --beside do not apply to it",
             arguments.what[0]
         )));
     }

@@ -26,7 +26,7 @@ use std::fmt;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-/// The default number of candidates that the shrinker tries. They take a few seconds.
+/// The default number of candidate scenarios that the shrinker tries. Running that many takes a few seconds.
 pub const TRIES: u64 = 400;
 
 /// The number of lines from the run's printed story that a failure report includes.
@@ -108,7 +108,7 @@ pub struct Finding {
     pub line: String,
     /// The scenario that was run, with the run's result stored as its expected result.
     pub scenario: Scenario,
-    /// The smallest scenario with the same failure that the shrinker found within its tries.
+    /// The smallest scenario with the same failure that the shrinker found within its limit of attempts.
     pub shrunk: Option<Box<Shrunk>>,
     /// The files that were written.
     pub files: Vec<PathBuf>,
@@ -187,11 +187,11 @@ impl Aftermath {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
                     notes.extend(shrunk.in_words(scenario.steps.len()));
                     let more = if shrunk.cut_short { "; `trial shrink` may shrink it further" } else { "" };
-                    notes.push(format!("shrunk in {} tries{more}", shrunk.tries));
+                    notes.push(format!("the scenario was shrunk in {} tries{more}", shrunk.tries));
                     Some(Box::new(shrunk))
                 }
                 Err(problem) => {
-                    notes.push(format!("not shrunk: {problem}"));
+                    notes.push(format!("the scenario was not shrunk: {problem}"));
                     None
                 }
             }

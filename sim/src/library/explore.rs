@@ -24,7 +24,7 @@ const TRIALS: u64 = 100;
 
 /// A check that runs random trials: see [`crate::explore()`].
 #[derive(Clone, Debug)]
-#[must_use = "nothing runs before `check`, `try_check` or `run`"]
+#[must_use = "the check does nothing until you call `check`, `try_check` or `run`"]
 pub struct ExploreCheck {
     profile: String,
     era: Option<String>,
@@ -95,8 +95,8 @@ impl ExploreCheck {
         self
     }
 
-    /// Fails the check even if a trial fails only because of known flaws: Kafka bugs that no release-dependent rule of
-    /// a later release prevents.
+    /// Makes the check fail on known flaws too. A known flaw is a Kafka bug that no release-dependent rule of a later
+    /// release prevents.
     pub fn fail_on_known_flaws(mut self) -> Self {
         self.known_flaws_fail = true;
         self
@@ -120,7 +120,8 @@ impl ExploreCheck {
     /// Kafka bugs (known flaws).
     ///
     /// # Errors
-    /// The first failing trial, written, shrunk and reported; or an error if the check's parameters are invalid.
+    /// The first failing trial, after its scenario was shrunk and written to a file; or an error if the check's
+    /// parameters are invalid.
     pub fn try_check(&self) -> Result<Summary, Failed> {
         let (question, seeds) = self.asked().map_err(|problem| Failed::BadInput(Box::new(problem)))?;
         let mut summary = Summary::default();
@@ -208,15 +209,19 @@ impl ExploreCheck {
         let failure = outcome.failure.as_ref()?;
         let fails_by: Vec<String> = outcome.fails_by.iter().map(|name| (*name).to_owned()).collect();
         let named: Vec<Failure> = fails_by.iter().filter_map(|name| Failure::named(name).ok()).collect();
-        // Shrinking preserves the most severe failure, or the first failure if the check names properties.
+        // Shrinking preserves the most severe failure. If the check selects properties, it preserves the first failure
+        // instead.
         let asked = named.first().filter(|_| !question.properties.is_empty()).cloned();
         let Question { era, profile, .. } = question;
-        let mut heading =
-            format!("trial {} of {profile} in {era} fails by {}", summary.trials, fails_by.join(", "));
+        let mut heading = format!(
+            "trial {} of profile {profile} in {era} fails by {}",
+            summary.trials,
+            fails_by.join(", ")
+        );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
             Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
-            None if self.known_flaws_fail => "the cause was not analysed".to_owned(),
+            None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
             None => "this run holds with the rules of the newest release; `trial why` looks for the cause"
                 .to_owned(),
         };

@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 
 /// A check that runs a scenario file: see [`crate::scenario()`].
 #[derive(Clone, Debug)]
-#[must_use = "nothing runs before `check`, `try_check` or `run`"]
+#[must_use = "the check does nothing until you call `check`, `try_check` or `run`"]
 pub struct ScenarioCheck {
     file: PathBuf,
     era: Option<String>,
@@ -93,7 +93,8 @@ impl ScenarioCheck {
     /// Runs the scenario until a run differs from its expected result. If none differs, returns the number of runs.
     ///
     /// # Errors
-    /// The first run that differs, written, shrunk and reported; or an error if the check's parameters are invalid.
+    /// The first run that differs, after its scenario was shrunk and written to a file; or an error if the check's
+    /// parameters are invalid.
     pub fn try_check(&self) -> Result<u64, Failed> {
         let mut finding = None;
         let runs = self.each(&mut |ready, one| {
@@ -159,8 +160,8 @@ impl ScenarioCheck {
         match ready.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
-            // With overridden release rules or settings, the file's expected results do not apply, but the conditions
-            // that its steps wait for must still be met.
+            // If the test overrides settings or release-dependent rules, the file's expected results do not apply. The
+            // conditions that the scenario's steps wait for must still be met.
             None => report::left_the_file_in_words(result),
         }
     }

@@ -137,7 +137,8 @@ impl Plan {
     }
 
     fn ready(&self) -> ValidScenario {
-        ValidScenario::of(self.scenario.clone(), "plan").expect("a plan is validated when it is created")
+        ValidScenario::of(self.scenario.clone(), "plan")
+            .expect("a generated scenario is validated when it is created")
     }
 }
 
@@ -188,7 +189,7 @@ pub struct PlanTree {
     pass: usize,
     /// The candidate scenarios of the current shrinking pass that are still to be tried, the next one last.
     left: Vec<Scenario>,
-    /// The number of shrinking passes since a candidate last replaced `held`, the smallest failing scenario.
+    /// The number of consecutive shrinking passes that found no smaller failing scenario.
     passes_without_progress: usize,
 }
 
@@ -209,7 +210,8 @@ impl PlanTree {
         self.tried = None;
         loop {
             while let Some(scenario) = self.left.pop() {
-                // A candidate must not have more steps than `held`, so that shrinking terminates.
+                // A candidate must not have more steps than the smallest failing scenario so far, so that shrinking
+                // terminates.
                 let is_smaller = scenario.steps.len() <= self.held.scenario.steps.len();
                 if is_smaller
                     && scenario != self.held.scenario

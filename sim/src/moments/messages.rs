@@ -1,7 +1,7 @@
 //! The messages that nodes sent during a run: sender, receiver, content and arrival.
 //!
-//! An arrival is matched to its message through the simulator event that caused the arrival, which is the event that
-//! sent the message. ZooKeeper pings are left out.
+//! To find the message that arrives, the code looks up the simulator event that caused the arrival: that event sent the
+//! message. ZooKeeper pings are left out.
 
 use super::Scene;
 use crate::trace::message_lines;
@@ -109,8 +109,8 @@ impl Messages {
             // The release of a held message needs no entry, because the message's arrival is recorded.
             MessageEvent::Released => {}
             MessageEvent::Lost => {
-                // If the message is lost in the same event that sends it, it is stored under the current event;
-                // otherwise under the event that caused this one.
+                // A lost message is looked up by the simulator event that sent it. That is either the current event or
+                // the event that caused the current one.
                 let routes = [(event, node, message_fact.to), (cause, node, message_fact.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
@@ -134,8 +134,8 @@ impl Messages {
     }
 
     /// Removes and returns the oldest in-flight message with this sending event, sender and receiver. If there is none,
-    /// returns the first held message between the same nodes, because a held message arrives as a result of its
-    /// release, not of its sending.
+    /// returns the first message between the same nodes that a fault held in the network. The arrival of a held message
+    /// is caused by its release, so the sending event does not identify it.
     fn end(&mut self, route: Route) -> Option<usize> {
         let (sent, from, to) = route;
         let Some(waiting) = self.under_way.get_mut(&route) else {

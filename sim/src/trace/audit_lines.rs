@@ -1,4 +1,4 @@
-//! The audit that is printed at the end of a run's story: the final state of every produced record.
+//! The table (audit) that is printed at the end of a run: the final state of every produced record.
 
 use super::layout::wrapped;
 use super::paint::Paint;
@@ -42,7 +42,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             Fate::Torn(marker) => {
                 format!("LOST: its transaction was committed, and the marker at offset {marker} aborted it")
             }
-            Fate::Waiting => "waits for a leader".to_owned(),
+            Fate::Waiting => "its partition waits for a leader".to_owned(),
             Fate::Lost { declared: Some(declared), how } => format!("lost, as {declared} allows: {how}"),
             Fate::Lost { declared: None, how } => format!("LOST: {how}"),
         };
@@ -100,7 +100,7 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     for [name, told, copies, fate] in rows.iter().take(SHOWN) {
         let row = format!("        {name:<one$}  {told:<two$}  {copies:<three$}  ");
         let room = width().saturating_sub(row.chars().count());
-        // A final state that does not fit on the row is printed below it.
+        // If the text for a record's final state does not fit on the table row, it is printed below the row.
         let below = room < 30 && fate.chars().count() > room;
         let indent = if below { 10 + one } else { row.chars().count() };
         if below {
@@ -112,7 +112,7 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
         }
     }
     if rows.len() > SHOWN {
-        let _ = writeln!(out, "        … and {} more", rows.len() - SHOWN);
+        let _ = writeln!(out, "        … and {} more rows", rows.len() - SHOWN);
     }
     if sent > 0 {
         let batches = if sent == 1 { "batch" } else { "batches" };
@@ -128,7 +128,7 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
             }
         }
         if waiting > 0 {
-            let _ = write!(out, "; {waiting} on replicas that wait for a leader");
+            let _ = write!(out, "; {waiting} batches on replicas that wait for a leader");
         }
         out.push('\n');
     }

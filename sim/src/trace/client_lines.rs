@@ -19,8 +19,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             plain(Zoom::Messages, format!("refreshes its metadata from {broker}: no change"))
         }
         ClientNote::MetadataRefreshed { changes, broker } => {
-            // Metadata that a group member fetches before it has found its coordinator is left out of the run's printed
-            // story.
+            // Do not print the metadata that a group member fetches before it has found its coordinator.
             let is_new =
                 group_lines::member_of(scene).is_some_and(|member| member.membership.coordinator().is_none());
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
@@ -77,7 +76,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::Fenced { decided } => {
-            Wording { decided: *decided, ..plain(Zoom::Story, "is FENCED: its epoch is too old") }
+            Wording { decided: *decided, ..plain(Zoom::Story, "is FENCED: its producer epoch is too old") }
         }
         ClientNote::CanOnlyAbort { error, decided } => {
             let text = format!("can only ABORT its transaction: {}", error.name(scene.era()));
@@ -93,8 +92,8 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {
-                1 => format!("{partition}: its batch is too large, but fits batch.size: retries it"),
-                _ => format!("{partition}: its batch is too large: splits it into {parts}"),
+                1 => format!("{partition}: its batch is too large, but fits batch.size: retries the batch"),
+                _ => format!("{partition}: its batch is too large: splits it into {parts} batches"),
             };
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
@@ -131,8 +130,8 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
                 true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
             };
-            // Brokers, controllers and tools have many connections, and other printed lines already report the effects
-            // of losing a connection.
+            // Print a lost connection prominently only for an application's client. Brokers, controllers and tools have
+            // many connections, and other printed lines already report the effects of losing one.
             let is_application = matches!(
                 &*scene.nodes.slot(scene.node).process,
                 Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
@@ -192,8 +191,8 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
         Delivery::Failed { send, error, may_have_been_appended, partition } => {
             let error = error.name(scene.era());
             let [one, several] = match may_have_been_appended {
-                true => ["it may have been written", "they may have been written"],
-                false => ["it was not written", "they were not written"],
+                true => ["the record may have been written", "the records may have been written"],
+                false => ["the record was not written", "the records were not written"],
             };
             let words = |what: &str| format!(" FAILED: {error}; {what}");
             let named = scene.name_of(*send);

@@ -19,8 +19,8 @@ const WHO: usize = 8;
 /// A time gap of at least this length between two printed lines is marked with `…`.
 const LATER: Micros = Micros(2_000_000);
 
-/// Returns whether `line` comes at least [`LATER`] after the previous line, printed at `last`. False for the first
-/// line.
+/// Returns whether `line` comes at least [`LATER`] after the previous printed line, whose time is `last`. Returns false
+/// for the first line.
 pub(super) fn is_later(last: Time, line: &Line) -> bool {
     last > Time::ZERO && line.at.since(last) >= LATER
 }

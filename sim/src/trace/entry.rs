@@ -1,4 +1,5 @@
-//! The entries of a run's printed story: step headings, the author's text, event lines, replica tables and violations.
+//! The entries in the printed output (story) of a run: step headings, the scenario author's text, event lines, replica
+//! tables and property violations.
 
 use super::kept::Kept;
 use super::layout::few;
@@ -19,7 +20,7 @@ pub enum Voice {
     Says,
     /// A question to the reader.
     Asks,
-    /// The answer to the previous question.
+    /// The scenario author's answer to the question that they asked the reader before.
     Answers,
 }
 
@@ -50,7 +51,7 @@ pub enum Entry {
         /// One row per replica: broker, role, leader epoch and log contents.
         rows: Vec<[String; 4]>,
     },
-    /// A violation of a property.
+    /// A violation of a correctness property that the simulator checks.
     Violated {
         /// The time of the violation.
         at: Time,
@@ -83,33 +84,34 @@ pub struct Line {
     pub who: String,
     /// The data of the trace events that the line describes: one event, or several of the same kind that were merged.
     pub facts: Vec<Kept>,
-    /// The partition to print before the text, if it needs to be named.
+    /// The partition name to print before the line's text, if the line needs one.
     pub(super) of: Option<TopicPartition>,
-    /// The text before `items`.
+    /// The part of the printed line that comes before the list `items`.
     pub(super) before: String,
-    /// The parts in which the events merged into this line differ, such as record names. They are printed as a list.
+    /// The values, such as record names, that differ between the events merged into this line. They are printed as a
+    /// list.
     pub(super) items: Vec<String>,
-    /// The text after `items`.
+    /// The part of the printed line that comes after the list `items`.
     pub(super) after: String,
     /// The plural form of `after`, used if there are several items.
     pub(super) several: Option<String>,
-    /// The number of unnamed records that the line is about, or 0.
+    /// The number of records without a printed name (such as `m1`) that the line is about, or 0.
     pub(super) records: u64,
     /// The release-dependent rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
-    /// Whether the line is printed only once while the same thing keeps happening.
+    /// Whether repetitions of this line are counted instead of printed, as for a request that keeps failing.
     pub once: bool,
     /// Whether the line is merged with a similar earlier line even if other lines of the same node come between them.
     pub(super) gathers: bool,
     /// The index of the counter that counts later occurrences of this line, which are not printed themselves.
     pub(super) others: Option<usize>,
-    /// Whether this line repeats an earlier one, and is only counted at the default level of detail. More detailed
-    /// levels print it.
+    /// Whether this line repeats an earlier line. Such a line is only counted at the default level of detail, and is
+    /// printed at the higher levels.
     pub(super) is_counted: bool,
 }
 
 impl Line {
-    /// Returns whether `other` has the same node name, partition and text as this line, apart from the items.
+    /// Returns whether `other` has the same node name, partition and text as this line, ignoring the list `items`.
     pub(super) fn is_similar(&self, other: &Line) -> bool {
         self.of == other.of
             && (&self.who, &self.before, &self.after) == (&other.who, &other.before, &other.after)
@@ -148,7 +150,8 @@ impl Line {
             (1, _) => ("a record".to_owned(), 1),
             (records, _) => (format!("{records} records"), 2),
         };
-        // If the line's list of items already names every repetition, the number of repetitions is left out.
+        // If the line already lists an item (such as a record name) for every repetition, do not also print their
+        // number.
         let count =
             if count < items.first.len() as u64 && until.since(self.at) <= SAME_MOMENT { 0 } else { count };
         let how_many = match records {

@@ -27,8 +27,8 @@ impl MessageEvent {
 }
 
 impl Fact<'_> {
-    /// Returns whether this trace event is reported before the node handles the simulator event, while the state of its
-    /// process is still unchanged.
+    /// Returns whether this trace event is reported before its node handles the current simulator event. The node's
+    /// state is then still unchanged.
     pub(super) fn is_before_step(&self) -> bool {
         matches!(
             self,
@@ -93,7 +93,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             scene.if_recorded(Zoom::Effects)?;
             let event = match event {
                 ChannelEvent::Connected { .. } => "connected",
-                ChannelEvent::Accepted => "accepted, but no response",
+                ChannelEvent::Accepted => "connection accepted, but no response",
                 ChannelEvent::Failed => "could not connect",
                 ChannelEvent::Disconnected => "disconnected",
             };

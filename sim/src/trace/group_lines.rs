@@ -89,8 +89,8 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     format!("{name}: {does}")
 }
 
-/// Returns the printed line for records that an application has processed. The default level of detail shows only
-/// records that are processed a second time.
+/// Returns the printed line for records that an application has processed. At the default level of detail, the line is
+/// printed only if records are processed twice.
 pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String) {
     let again = scene.names.done_again();
     if again.is_empty() {
@@ -176,7 +176,7 @@ fn rebalance_reason(reason: Reason) -> &'static str {
         Reason::LeaderRejoined => "the leader rejoins",
         Reason::StaticRejoined => "a static member rejoins",
         Reason::Left => "a member has left",
-        Reason::Silent => "a member timed out",
+        Reason::Silent => "a member's session timed out",
         Reason::NeverSynced => "members never sent SyncGroup",
         Reason::NotStored => "the assignment could not be written",
         Reason::PutOut => "a removed member's session expired",

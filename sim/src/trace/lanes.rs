@@ -25,9 +25,9 @@ const NEITHER: char = '·';
 #[derive(Clone, Debug)]
 struct Cached<T> {
     value: T,
-    /// The last event that the cached value reflects.
+    /// The latest simulator event that the cached value reflects.
     as_of: Option<EventId>,
-    /// The last event that may have changed the value.
+    /// The latest simulator event that may have changed the cached value.
     changed: EventId,
 }
 

@@ -27,15 +27,15 @@ pub struct Wording {
     pub zoom: Zoom,
     /// The partition to print before the text, if any.
     pub of: Option<TopicPartition>,
-    /// The text before `item`.
+    /// The part of the printed line that comes before `item`.
     pub before: String,
     /// The part of the text that becomes a list when similar lines are merged, such as a record name.
     pub item: Option<String>,
-    /// The text after `item`.
+    /// The part of the printed line that comes after `item`.
     pub after: String,
     /// The plural form of `after`, used if a merged line has several items.
     pub several: Option<String>,
-    /// The number of unnamed records that the line is about, or 0.
+    /// The number of records without a printed name (such as `m1`) that the line is about, or 0.
     pub records: u64,
     /// The release-dependent rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
@@ -43,10 +43,10 @@ pub struct Wording {
     pub table: Option<TopicPartition>,
     /// Whether the line is attributed to the controller rather than to the broker that hosts it.
     pub controller: bool,
-    /// Whether the line is printed only once while the same thing keeps happening, even with other items or partitions.
+    /// Whether repetitions of this line are counted instead of printed, even if they name other records or partitions.
     pub once: bool,
-    /// Whether the line absorbs a similar earlier line even if other lines of the same node come between them. The
-    /// merged line is printed after those lines.
+    /// Whether the line is merged with a similar earlier line even if other lines of the same node come between them.
+    /// The merged line is printed after those other lines.
     pub gathers: bool,
 }
 
@@ -58,7 +58,7 @@ pub struct Scene<'a> {
     pub nodes: &'a Nodes,
     /// The names of the record batches.
     pub names: &'a Names,
-    /// The records that producers sent, and the outcome of each send.
+    /// The records that producers sent, and whether each was acknowledged or failed.
     pub ledger: &'a Ledger,
     /// The leaders, committed offsets and group members that earlier trace events reported.
     pub news: &'a News,
@@ -72,7 +72,7 @@ pub(super) fn story_line((zoom, text): (Zoom, String)) -> Wording {
     plain(zoom, text)
 }
 
-/// Returns a line for the run's story that has only text: no list item, partition, release rule or replica table.
+/// Returns a printed line that has only text: no list item, partition, release-dependent rule or replica table.
 pub fn plain(zoom: Zoom, text: impl Into<String>) -> Wording {
     Wording {
         zoom,
@@ -126,7 +126,7 @@ impl Scene<'_> {
         few(&ids.iter().map(|id| self.broker(*id)).collect::<Vec<_>>(), ", ")
     }
 
-    /// Marks a line as being about `partition`, and as printed only once while it keeps repeating.
+    /// Marks a printed line as being about `partition`, and as a line whose repetitions are counted instead of printed.
     pub(super) fn ongoing(&self, partition: TopicPartition, wording: Wording) -> Wording {
         Wording { of: self.many.then_some(partition), once: true, ..wording }
     }
@@ -167,8 +167,8 @@ pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
         Note::Group(group, note) => story_line(super::group_lines::note(group, note, scene)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
         Note::Client(note) => super::client_lines::client(note, scene)?,
-        // A note that only names the release-dependent rule that was applied gets no line: the rule appears in the
-        // header of the run's story.
+        // Some diagnostic notes only name a release-dependent rule that was applied. They get no line, because the
+        // header of the printed run lists the rule.
         Note::Ruled(_) => return None,
     };
     wording.decided = note.decided();
@@ -214,10 +214,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::LeaderUnavailable { epoch, leader } => {
             let leader = scene.broker(*leader);
             let epoch = epoch_of(*epoch);
-            plain(
-                Zoom::Story,
-                format!("{of}cannot follow {leader}, {epoch}: it is not among the live brokers"),
-            )
+            plain(Zoom::Story, format!("{of}cannot follow {leader}, {epoch}: that broker is not live"))
         }
         ReplicaNote::AppendedAsLeader { records, .. } => {
             let entries = records.entries();
@@ -422,7 +419,7 @@ fn high_watermark(
         _ if !forgotten.is_empty() => plain(
             zoom,
             format!(
-                "{of}high watermark {from} → {to}{stable}: of the ISR {} it does not wait for {}",
+                "{of}high watermark {from} → {to}{stable}: the ISR is {}, but it does not wait for {}",
                 isr(members),
                 isr(forgotten)
             ),
@@ -507,8 +504,8 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{} RESIGNS, controller epoch {epoch}", scene.nodes.name(scene.node)))
         }
         ControllerNote::Event { name, routine } => {
-            // Every broker runs a controller. For an inactive controller, the default level of detail shows only the
-            // controller election.
+            // Every broker runs a controller, but only one is active. For the inactive ones, the default level of
+            // detail prints only the controller election.
             let active =
                 scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
             // Two controller events are printed elsewhere: `BrokerChange` has its own line with the changed brokers,
@@ -571,7 +568,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         ControllerNote::Imbalance { broker, led_elsewhere, preferred_of, allowed_percentage } => plain(
             Zoom::Story,
             format!(
-                "{} is the preferred leader of {preferred_of}, others lead {led_elsewhere}: \
+                "{} is the preferred leader of {preferred_of} partitions, others lead {led_elsewhere}: \
                      imbalance {} %, allowed {allowed_percentage} %",
                 scene.broker(*broker),
                 led_elsewhere * 100 / preferred_of,

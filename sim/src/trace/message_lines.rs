@@ -134,7 +134,9 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::AssignReplicasToDirs(request) => format!("replicas of broker {}", request.broker),
         Request::CreateTopics(request) => request.topic.to_string(),
         Request::DeleteTopics(request) => request.topic.to_string(),
-        Request::CreatePartitions(request) => format!("{}, {} in total", request.topic, request.count),
+        Request::CreatePartitions(request) => {
+            format!("{}, {} partitions in total", request.topic, request.count)
+        }
         Request::IncrementalAlterConfigs(request) => match request.resource {
             ConfigResource::Topic(topic) => topic.to_string(),
             ConfigResource::Broker(Some(broker)) => format!("broker {broker}"),
@@ -158,7 +160,7 @@ pub fn request(request: &Request, era: &Era) -> String {
             format!("{} isr {} version {}", change.partition, isr(&change.new_isr), change.zk_version)
         })),
         Request::ZooKeeper(zookeeper) => self::zookeeper(zookeeper, era),
-        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        #[allow(unreachable_patterns, reason = "this arm handles APIs that are added later")]
         other => format!("{other:?}"),
     };
     format!("{} {body}", request.api().name_in(era))
@@ -294,7 +296,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         },
         Response::BrokerHeartbeat(answer) => quorum_lines::heartbeat_response(answer, era),
         Response::AllocateProducerIds(answer) => match &answer.block {
-            Ok(block) => format!("ids {} to {}", block.start, block.end - 1),
+            Ok(block) => format!("producer ids {} to {}", block.start, block.end - 1),
             Err(error) => error.name(era).to_owned(),
         },
         Response::AssignReplicasToDirs(answer) => match &answer.partitions {
@@ -334,7 +336,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             })),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),
-        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        #[allow(unreachable_patterns, reason = "this arm handles APIs that are added later")]
         other => format!("{other:?}"),
     };
     format!("{} response: {body}", response.api().map_or("no", |api| api.name_in(era)))
@@ -369,7 +371,7 @@ fn zookeeper_response(answer: &ZooKeeperResponse, era: &Era) -> String {
             OpResult::Deleted | OpResult::Checked => "ok".to_owned(),
         },
         ZooKeeperAnswer::Op(Err(error)) => error.name().to_owned(),
-        ZooKeeperAnswer::Multi(Ok(results)) => format!("all {} done", results.len()),
+        ZooKeeperAnswer::Multi(Ok(results)) => format!("all {} operations done", results.len()),
         ZooKeeperAnswer::Multi(Err((index, error))) => format!("operation {index}: {}", error.name()),
         ZooKeeperAnswer::Closed => "closed".to_owned(),
         ZooKeeperAnswer::WatchesSet => "watches set".to_owned(),

@@ -46,18 +46,18 @@ static CLOSEST: OnceLock<Zoom> = OnceLock::new();
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Zoom {
-    /// Prints protocol events and faults. This is the default level, and the one used in `snapshots/`.
+    /// Prints protocol events and faults. This is the default level of detail, and the one used in `snapshots/`.
     #[default]
     Story,
-    /// Also prints a line for every message.
+    /// The second level of detail: also prints a line for every request and response.
     Messages,
-    /// Also prints connection events and the commands that nodes receive.
+    /// The highest level of detail: also prints connection events and the commands that nodes receive.
     Effects,
 }
 
 impl Zoom {
-    /// Declares that this process will print nothing beyond this level of detail, which the command line knows from the
-    /// start. More detailed lines are then not recorded, which saves most of the memory of a long run.
+    /// Sets the highest level of detail that this process will print. More detailed lines are then not recorded, which
+    /// saves most of the memory of a long run.
     pub fn is_closest(self) {
         // Only the first call has an effect.
         let _ = CLOSEST.set(self);

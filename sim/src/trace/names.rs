@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The names of the records in a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BatchName {
-    /// The record names. There is at least one.
+    /// The printed names of the batch's records, such as `m1`. There is at least one.
     pub records: Arc<[Arc<str>]>,
     /// Whether the batch is a transaction marker, which applications never receive.
     is_marker: bool,
@@ -30,7 +30,8 @@ pub struct Names {
     batches: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The records that each group has processed, as pairs of group id and record name.
     done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
-    /// The most recently processed records that their group had already processed before.
+    /// The names of the records that the latest processing step handled although their group had already processed
+    /// them.
     done_again: Vec<Arc<str>>,
 }
 
@@ -96,8 +97,8 @@ impl Names {
         self.batches.get(&key).map_or(&[], |batch| &batch.records)
     }
 
-    /// Returns whether a batch has a name. Records that a scenario spells out have names; those that a workload
-    /// generates do not.
+    /// Returns whether a batch has a printed name, such as `m1`. Records that a scenario lists explicitly have names;
+    /// records that a workload generates do not.
     pub fn is_named(&self, partition: TopicPartition, offset: Offset, crc: u32) -> bool {
         self.batches.contains_key(&(partition, offset, crc))
     }
@@ -146,7 +147,7 @@ impl Names {
         match acked.iter().flatten().count() {
             0 => self.cells(partition, batches),
             some if batches.len() > MOST_NAMED => {
-                format!("{}, {some} of them acked", self.cells(partition, batches))
+                format!("{}, {some} of these batches acked", self.cells(partition, batches))
             }
             _ => {
                 let cell = |(batch, acked): (&RecordBatch, &Option<Time>)| {
@@ -159,8 +160,8 @@ impl Names {
     }
 }
 
-/// Returns when this exact batch was acknowledged, if it was. A batch sent with `acks=0` never is, and neither is the
-/// duplicate that a retry left in another epoch.
+/// Returns the time at which this exact batch was acknowledged, if it was. Returns `None` for a batch sent with
+/// `acks=0`, and for a duplicate that a producer retry wrote in another leader epoch.
 fn acked(partition: TopicPartition, batch: &RecordBatch, ledger: &Ledger) -> Option<Time> {
     let batch = info(batch);
     let send = ledger.send_of(partition, &batch)?;

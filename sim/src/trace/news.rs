@@ -7,14 +7,15 @@ use kafka::partition_map::PartitionMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The leader that was last sent to a broker. For LeaderAndIsr, also the controller that sent it and the leader epoch.
+/// The partition leader that a controller most recently sent to a broker. For LeaderAndIsr, also that controller and
+/// the leader epoch.
 type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
 /// The leaders that controllers have already sent to brokers, and the offsets and members that group coordinators have
 /// already reported.
 #[derive(Clone, Default, Debug)]
 pub struct News {
-    /// The leaders that each broker was last sent, by API and broker.
+    /// The partition leaders that controllers most recently sent to each broker, by API and broker.
     leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<SentLeader>>,
     /// The last committed offsets, by group id.
     committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,

@@ -40,8 +40,8 @@ pub struct Recorder {
     telling: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// The line for ZooKeeper's latest diagnostic note, if it is too detailed to be stored in `entries` and nothing was
-    /// recorded after it. The line is printed after all if a property violation follows.
+    /// The line for ZooKeeper's latest diagnostic note, if the current level of detail omits it and nothing was
+    /// recorded after it. It is kept so that it can be printed if a property violation follows directly.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -64,11 +64,11 @@ pub struct Recorder {
 pub struct Known<'a> {
     /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
-    /// The records that producers sent, and the outcome of each send.
+    /// The records that producers sent, and whether each was acknowledged or failed.
     pub ledger: &'a Ledger,
 }
 
-/// The time of a trace event, the simulator event that produced it, and the simulator event that caused that one.
+/// When a trace event happened: the time, the current simulator event, and the cause of that simulator event.
 #[derive(Copy, Clone)]
 struct Moment {
     at: Time,
@@ -82,8 +82,8 @@ impl Recorder {
         Recorder { on: wanted, closest: Zoom::closest(), ..Recorder::default() }
     }
 
-    /// Starts collecting, for the coverage report, which diagnostic notes occur and which release-dependent rules
-    /// decide something. This works even if no lines are recorded.
+    /// Starts collecting data for the coverage report: which diagnostic notes occur, and which release-dependent rules
+    /// are applied. This works even if no lines are recorded.
     pub fn count_notes(&mut self) {
         self.counts = true;
     }
@@ -99,8 +99,8 @@ impl Recorder {
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            // Most kinds of diagnostic note were counted before, and comparing the address of the name is a cheap test
-            // for that.
+            // Skip a kind of diagnostic note that was already counted. Comparing the address of its name is faster than
+            // comparing the text.
             let name = note.name();
             if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
             {
@@ -288,9 +288,9 @@ impl Recorder {
         }
     }
 
-    /// If the last trace event is a ZooKeeper note with the time of the violation, makes its line visible at the
-    /// default level of detail. A znode change can cause a violation before its writer gets the response and reports
-    /// it.
+    /// If the latest trace event is a ZooKeeper change at the time of a property violation, prints it even at the
+    /// default level of detail. A znode change can cause a violation before the node that wrote the znode gets the
+    /// response and reports the change.
     fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -377,8 +377,8 @@ impl Recorder {
         is_news: bool,
         Known { nodes, ledger }: Known<'_>,
     ) -> Option<TopicPartition> {
-        // A trace event that is reported before the node handles the simulator event sees the state that the previous
-        // simulator event left.
+        // Some trace events are reported before the node handles the current simulator event. Their lines show the
+        // state after the previous simulator event.
         let before = EventId(moment.event.0.saturating_sub(1));
         let as_of = if fact.is_before_step() { before } else { moment.event };
         let many = self.lanes.many(as_of, nodes);
@@ -408,7 +408,7 @@ impl Recorder {
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {
         let entries = Arc::make_mut(&mut self.entries);
-        // Similar trace events are merged into one line if they are adjacent at their level of detail.
+        // Merge similar trace events into one line if only lines of a higher level of detail come between them.
         let closer = |entry: &&mut Entry| !matches!(entry, Entry::Line(other) if other.zoom > line.zoom);
         if !line.items.is_empty()
             && !line.once

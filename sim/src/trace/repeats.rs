@@ -63,8 +63,8 @@ impl Kind {
     }
 }
 
-/// Returns a label that separates a diagnostic note from others of its kind when repetitions are counted, as for
-/// unclean elections.
+/// Returns a label that makes a diagnostic note count separately from other repetitions of its kind. For example,
+/// unclean elections are counted separately from clean ones.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -111,7 +111,7 @@ pub(super) struct RepeatSummary {
     /// The node name of the printed line. `elsewhere` says whether other nodes also repeated the line.
     by: Arc<str>,
     pub(super) elsewhere: bool,
-    /// The number of unnamed records that the line and its repetitions are about.
+    /// The number of records without a printed name (such as `m1`) that the line and its repetitions are about.
     pub records: u64,
     /// The first few partitions that the line's repetitions are about.
     pub partitions: Few<TopicPartition>,
@@ -162,7 +162,8 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// Starts a new scenario step or author's remark, after which repeated lines are printed again.
+    /// Marks the start of a new scenario step or author's remark. After it, lines that were being counted as
+    /// repetitions are printed again.
     pub fn begin_step(&mut self) {
         self.step += 1;
     }
@@ -172,8 +173,8 @@ impl Repeats {
         self.others.get(line.others?).filter(|others| others.count + others.records > 0)
     }
 
-    /// Marks `line` either as a repetition that is only counted, or as a printed line that will show the count of its
-    /// later repetitions. Returns whether the line should be stored.
+    /// Decides whether `line` is printed, or is only counted as a repetition of an earlier line, and marks it
+    /// accordingly. Returns whether the line should be stored.
     pub fn judge(&mut self, kind: Kind, line: &mut Line) -> bool {
         let key = line.once.then(|| (kind, [line.who.clone(), line.before.clone(), line.after.clone()]));
         let ongoing = key.as_ref().and_then(|key| self.ongoing_by_key.get(key));
@@ -184,7 +185,7 @@ impl Repeats {
             going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.print_in_full(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
-        // A printed line lists the partitions and items only of those repetitions that have the same node and text.
+        // Add a repetition's partition and items to the printed line only if both have the same node and text.
         if line.once && (line.others.is_some() || going_on.is_some() && !others.elsewhere) {
             line.of.iter().for_each(|of| others.partitions.add(of));
             line.items.iter().for_each(|item| others.items.add(item));
@@ -228,8 +229,8 @@ impl Repeats {
 }
 
 impl Ongoing {
-    /// Returns whether a line at time `at` in scenario step `step` belongs to this ongoing repetition, and so is
-    /// counted instead of printed.
+    /// Returns whether a line at time `at` in scenario step `step` continues this series of repeated lines. If so, it
+    /// is counted instead of printed.
     fn is_continued_by(&self, at: Time, step: u32) -> bool {
         let pause = at.since(self.last);
         match self.step == step {

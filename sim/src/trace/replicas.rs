@@ -24,14 +24,16 @@ pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
     symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
 }
 
-/// The state of a replica when its broker last ran. The disk still holds this state unless data was lost since.
+/// The state of a replica when its broker last ran. The disk still holds this state unless it has lost data afterwards.
 #[derive(Clone, Debug)]
 struct Last {
     epoch: LeaderEpoch,
-    /// The last batches of the log: as many as a row shows, plus one to indicate that there are earlier batches.
+    /// The last batches of the log: as many as a row of the replica table shows, plus one to indicate that there are
+    /// earlier batches.
     batches: Vec<BatchInfo>,
     start: Offset,
-    /// Whether the machine may have lost some of this data since, through a power failure or disk damage.
+    /// Whether a power failure or disk damage may have destroyed some of the replica's data after this state was
+    /// stored.
     lost: bool,
 }
 

@@ -30,8 +30,8 @@ pub struct StoryInput<'a> {
     pub rules: Vec<(String, String)>,
     /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// Extra lines of the printed header: the cluster's set-up, then each neighbouring release in which the scenario
-    /// ends differently, and why.
+    /// Extra lines of the printed header. They describe the cluster, and then each adjacent Kafka release in which the
+    /// scenario has a different result, with the reason.
     pub otherwise: Vec<String>,
     /// The recorder that holds the entries of the run.
     pub recorder: &'a Recorder,
@@ -83,8 +83,8 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
     // The headings of consecutive scenario steps that have nothing printed between them.
     let mut steps: Vec<&str> = Vec::new();
-    // The time of the last printed line. A step's lines can be a few microseconds later than the event at which a
-    // violation is found, and the printed time must not go backwards.
+    // The time of the last printed line. It keeps the printed times from going backwards: a property violation can be a
+    // few microseconds earlier than the lines printed before it.
     let mut last = Time::ZERO;
     for (place, entry) in entries.iter().enumerate() {
         match entry {
@@ -153,13 +153,14 @@ struct Shown {
     many: bool,
     /// The indexes of the printed replica tables among the recorded entries.
     tables: BTreeSet<usize>,
-    /// The number of tables left out of a consecutive group, keyed by the index of the group's last printed table.
+    /// For each series of consecutive replica tables, the number of omitted tables, keyed by the index of the last
+    /// printed one.
     more: BTreeMap<usize, usize>,
 }
 
 impl Shown {
-    /// Selects the replica tables to print. From each group of consecutive tables, selects those with named records.
-    /// Tables with only unnamed records are selected only if the group also has a table with named records.
+    /// Selects the replica tables to print. A table is printed if it has named records, such as `m1`. A table with only
+    /// unnamed records is printed only if it is in a series of consecutive tables of which one has named records.
     fn of(telling: &StoryInput<'_>) -> Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
         // Lines that are not printed at this level of detail do not separate consecutive replica tables.
@@ -272,7 +273,7 @@ fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut Str
     let partitions = telling.nodes.control_plane().partitions();
     let lanes = match partitions.len() {
         1 => "L leader  f follower  · neither",
-        _ => "0-9 partitions it leads",
+        _ => "0-9 partitions led",
     };
     let of_brokers = format!("{lanes}  # down  z paused");
     let of_logs = "log cells are value@leader-epoch; | is the high watermark";
@@ -308,10 +309,10 @@ fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
         marks.push("… earlier records");
     }
     if has(&|cell| cell == "?") {
-        marks.push("? contents unknown until the next start");
+        marks.push("? log contents unknown until the broker restarts");
     }
     if has(&|cell| cell.ends_with('!')) {
-        marks.push("! fails its CRC");
+        marks.push("! the batch fails its CRC check");
     }
     marks
 }

@@ -147,8 +147,8 @@ fn a_leader_is_gone(how: &str) -> String {
 #[test]
 fn a_long_wait_is_reported_with_its_reason() {
     for (how, what) in [
-        ("power_off", "producer-1    waits for a response from broker-0: its machine is off"),
-        ("pause", "producer-1    waits for a response from broker-0: its process is paused"),
+        ("power_off", "producer-1    waits for a response from broker-0: the remote machine is off"),
+        ("pause", "producer-1    waits for a response from broker-0: the remote process is paused"),
         ("kill", "producer-1    waits for a leader: broker-0 is down, and remains the leader until"),
     ] {
         let story = a_leader_is_gone(how);

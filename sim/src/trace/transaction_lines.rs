@@ -158,7 +158,7 @@ pub(super) fn note(id: &str, note: &TransactionNote) -> Wording {
         TransactionNote::TakenOver => "a new producer takes over during an open transaction".to_owned(),
         TransactionNote::TimedOut => "its transaction TIMES OUT".to_owned(),
         TransactionNote::Blocked => "BLOCKED by a state transition that stays pending".to_owned(),
-        TransactionNote::Expired => "expires because it is unused".to_owned(),
+        TransactionNote::Expired => "expires because the id is unused".to_owned(),
         TransactionNote::Loaded { state, .. } => format!("loaded from the log: {}", state.name()),
         TransactionNote::Unloaded => "unloaded, the coordinator has moved".to_owned(),
     };

@@ -13,8 +13,8 @@ use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns one `Wait` to print for each group and topic with unassigned partitions, attributed to the first member that
-/// subscribes to the topic.
+/// Returns one `Wait` to print for each consumer group and topic with unassigned partitions. It is reported for the
+/// first member that subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 
 /// A client's wait is printed only if it lasts at least this long.
 const LONG: Micros = Micros(3_000_000);
-const NETWORK_CUT: &str = "the network between them is cut";
+const NETWORK_CUT: &str = "the network between the two nodes is cut";
 
 /// The interval at which the simulator checks what each client is waiting for.
 const PERIOD: Micros = Micros(1_000_000);
@@ -31,7 +31,8 @@ const PERIOD: Micros = Micros(1_000_000);
 pub(super) struct Waits {
     due: Time,
     since: BTreeMap<(NodeId, Awaited), Since>,
-    /// Since when each group member has been waiting because its group has left partitions of a topic unassigned.
+    /// For each group member and topic, the time at which the group started to leave partitions of that topic
+    /// unassigned.
     unowned: BTreeMap<(NodeId, Topic), Since>,
 }
 
@@ -131,7 +132,8 @@ impl WaitContext<'_> {
             Awaited::Epoch(partition) => {
                 let epoch = self.nodes.control_plane().partition_state(partition)?.0.leader_epoch;
                 let why = format!(
-                    "brokers report leader epoch {epoch}, and it ignores metadata older than the last epoch it has seen"
+                    "brokers report leader epoch {epoch}, and the client ignores metadata older \
+                         than the latest epoch it has seen"
                 );
                 wait("a leader".to_owned(), Some(partition), why)
             }
@@ -139,7 +141,7 @@ impl WaitContext<'_> {
                 let mut assigned = self.member()?.membership.assigned().iter();
                 let gone = assigned.find(|of| self.nodes.control_plane().partition_state(**of).is_none())?;
                 let why = format!(
-                    "topic {} is deleted, and it retries until max.poll.interval.ms expires",
+                    "topic {} is deleted, and the consumer retries until max.poll.interval.ms expires",
                     gone.topic
                 );
                 wait("its offset commit before it rejoins".to_owned(), None, why)
@@ -168,12 +170,12 @@ impl WaitContext<'_> {
         let why = match self.nodes.slot(peer).status {
             // The machine must be off: if only the process had ended, its operating system would have closed the
             // connection.
-            Status::Down => "its machine is off, and the connection stays open",
-            Status::Paused => "its process is paused",
+            Status::Down => "the remote machine is off, and the connection stays open",
+            Status::Paused => "the remote process is paused",
             Status::Up if self.is_cut(peer) => NETWORK_CUT,
             Status::Up => {
                 self.network.connections.all().find(is_held)?;
-                "a message between them is held"
+                "a message between the two nodes is held"
             }
         };
         Some(why.to_owned())
@@ -237,8 +239,9 @@ impl WaitContext<'_> {
         };
         match is_there {
             false => Some("there is no such topic".to_owned()),
-            true => (asks_at > self.nodes.now + LONG)
-                .then(|| "it exists now, but is not requested until metadata.max.age.ms expires".to_owned()),
+            true => (asks_at > self.nodes.now + LONG).then(|| {
+                "the topic exists now, but is not requested until metadata.max.age.ms expires".to_owned()
+            }),
         }
     }
 
@@ -271,7 +274,7 @@ impl WaitContext<'_> {
         let own = partition_for(&name, all.len() as i32);
         let partition = all.into_iter().find(|partition| partition.partition == own)?;
         if let Some(coordinator) = self.unreachable_leader(*partition) {
-            return Some(format!("it is {}, and {NETWORK_CUT}", self.nodes.name(coordinator)));
+            return Some(format!("the coordinator is {}, and {NETWORK_CUT}", self.nodes.name(coordinator)));
         }
         Some(format!("{partition} has no leader: {}", self.leaderless(*partition)?))
     }
@@ -285,6 +288,6 @@ impl WaitContext<'_> {
             true => "down",
             false => known.iter().all(|node| is_down(node) || self.is_cut(*node)).then_some("unreachable")?,
         };
-        Some(format!("every broker that it knows is {are}"))
+        Some(format!("every known broker is {are}"))
     }
 }

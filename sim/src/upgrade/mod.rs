@@ -67,7 +67,8 @@ const KINDS: [ConfigKind; 4] =
 impl Upgrade {
     /// Compares two releases.
     pub fn between(from: Release, to: Release) -> Upgrade {
-        // Assume that a cluster on a ZooKeeper-only release keeps ZooKeeper if the other release supports it.
+        // If one of the two releases supports only ZooKeeper and the other also supports it, assume that the cluster
+        // uses ZooKeeper in both.
         let keeps_zookeeper =
             from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum();
         let flaws = |had: Release, has: Release| {
@@ -79,8 +80,8 @@ impl Upgrade {
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
-        // If a bug was both introduced and fixed between the two releases, the release-dependent rule that models it
-        // may change its value without changing behaviour.
+        // A bug may be both introduced and fixed between the two releases. The release-dependent rule that models the
+        // bug then has different values in the two releases, although they behave the same.
         let is_past = |rule: &str, value: &RuleValue| {
             let came_later =
                 |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);

@@ -56,7 +56,8 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     page.text
 }
 
-/// Returns the built-in scenario that demonstrates this fix, and not just another fix with the same issue number.
+/// Returns the built-in scenario that demonstrates this fix. Scenarios for other fixes with the same Kafka issue number
+/// do not count.
 fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
     stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
 }
@@ -91,7 +92,7 @@ impl Page {
                 continue;
             }
             if weight == Weight::Rare && !self.all {
-                self.text += &format!("\n{about}: {} more; `--all` lists them.\n", own.len());
+                self.text += &format!("\n{about}: {} more changes; `--all` lists them.\n", own.len());
                 continue;
             }
             self.text += &format!("\n{about}: {}\n", own.len());

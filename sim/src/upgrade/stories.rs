@@ -1,9 +1,10 @@
 //! Finds built-in scenarios (stories) that end differently because of an upgrade.
 //!
-//! A story is a candidate for an issue if its `read` list names the issue, or names a rule that no other issue of the
-//! upgrade changes. (A story about one fix of a rule says nothing about the rule's other fixes.) Each candidate is run
-//! in both releases. If the results differ, it is run again in each release with the issue's rules taken from the other
-//! release. If neither result changes, something else caused the difference.
+//! A built-in scenario is a candidate for a Kafka issue if its `read` list names the issue, or names a
+//! release-dependent rule that only this issue changes in the upgrade. (A scenario about one change of a rule says
+//! nothing about the rule's other changes.) Each candidate is run in both releases. If the results differ, it is run
+//! again in each release, with the values that the issue's rules have in the other release. If neither result changes,
+//! something else caused the difference.
 
 use super::Upgrade;
 use crate::builtin::SCENARIOS;
@@ -105,7 +106,7 @@ impl RunSummary {
     }
 }
 
-/// Waiting times are compared in units of this duration.
+/// Clients' waiting times are compared in multiples of this duration when two releases are compared.
 const WAIT_UNIT: Micros = Micros(5_000_000);
 
 /// A built-in scenario that ends differently in the two releases, with both results.
@@ -142,7 +143,7 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     };
     let (from, to) = (upgrade.from, upgrade.to);
     let (before, after) = (damage(old, from, &[], to)?, damage(new, to, &[], from)?);
-    // Waiting times depend on exact timing, so they come last and count only if nothing else differs.
+    // Clients' waiting times vary with exact timing, so they are compared only if the two results are otherwise equal.
     let kind = before.iter().zip(&after).position(|(before, after)| before != after)?;
     let names: Vec<&'static str> = Rules::list().iter().map(|rule| rule.name).collect();
     let changed = upgrade.changed(&names);
@@ -155,8 +156,7 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
-/// Returns each release-dependent rule for which the test `is_so` is true when given only that rule. Searches by
-/// bisection.
+/// Finds, by bisection, each release-dependent rule that alone is enough to make the predicate `is_so` true.
 fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),

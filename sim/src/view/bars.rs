@@ -53,7 +53,7 @@ fn records(bars: &Bars) -> String {
         .map(|(name, count)| format!("<span class=\"{name}\" style=\"flex-grow:{count}\"></span>"));
     let words: Vec<String> =
         parts.clone().map(|(name, count)| format!("<b class=\"{name}\">{count}</b> {name}")).collect();
-    let words = if words.is_empty() { "none were sent".to_owned() } else { words.join(", ") };
+    let words = if words.is_empty() { "no records were sent".to_owned() } else { words.join(", ") };
     format!(
         "<div><small>records</small><div class=\"bar\">{}</div><small>{words}</small></div>\n",
         spans.collect::<String>()

@@ -22,7 +22,7 @@ pub fn side_by_side(
 ) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
     let first = validate_with(parsed.clone(), asked, overrides, set)?;
     let second = beside.map(|beside| match given::read(beside) {
-        // The value in `beside` replaces a `--set` value of the same setting.
+        // If `--beside` and `--set` name the same setting, the second run uses the value from `--beside`.
         Ok(other) => {
             let others = set.iter().filter(|(name, _)| *name != other.0).cloned();
             let set: Vec<Given> = others.chain([other.clone()]).collect();

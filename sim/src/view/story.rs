@@ -135,9 +135,9 @@ pub(super) fn told(
     (story, places)
 }
 
-/// Returns the last simulator event before the next scenario step or reported event in `entries`. At a step's heading
-/// the HTML page must not show the step's effects yet, but at the author's remark it must show all unreported events
-/// before that remark.
+/// Returns the last simulator event before the next scenario step or reported event in `entries`. The HTML page shows
+/// the cluster's state after that event. A step's heading then does not show the step's effects yet, and an author's
+/// remark shows everything that happened before it.
 fn before(entries: &[Entry], moments: &Moments) -> EventId {
     let last = moments.last_until(Time::NEVER);
     let mut until = last;

@@ -112,8 +112,8 @@ fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
     })
 }
 
-/// Lists the injected faults. In a replayed recording of a real cluster every operation uses a new client, so a
-/// client's exit is not a fault.
+/// Lists the injected faults. When a recording of a real cluster is replayed, every operation uses a new client, so a
+/// client's exit does not count as a fault.
 fn faults(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
     let own = picture.moments.done.iter().filter(|done| done.event > picture.moments.first);
     let own = own.filter(|done| picture.end.is_some() || !is_client(picture.world, done.node));
