@@ -12,7 +12,7 @@ use timing::busy_children;
 
 /// The number of times each measurement is repeated. The fastest time is reported.
 const ROUNDS: usize = 7;
-/// The number of runs of `same-work.json` per round, because a single run is too short to time.
+/// How many times the benchmark scenario `same-work.json` runs per measurement. A single run is too short to time.
 const TIMES: u32 = 5;
 const SEEDS: u32 = 40;
 const TRIALS: u32 = 300;
@@ -37,22 +37,26 @@ fn main() {
     };
 
     let same_work = seconds(&["run", "sim/benches/same-work.json", "--seeds", "1..2"], TIMES);
-    row("500,000 records in 5,000 sends, s", &same_work, |seconds| format!("{seconds:.2}"));
+    row("time for 500,000 records, 100 at a time, s", &same_work, |seconds| format!("{seconds:.2}"));
 
     let reference = ["run", "scenarios/reference.json", "--era", "3.9"];
     let told = run(&builds[0], &root, &[&reference[..], &["--seed", "1", "--format", "json"]].concat());
     let told: serde_json::Value = serde_json::from_slice(&told).expect("the run prints one JSON object");
     let events = told["events"].as_f64().expect("the JSON output has an event count") * f64::from(SEEDS);
     let runs = seconds(&[&reference[..], &["--seeds", &format!("1..{}", SEEDS + 1)]].concat(), 1);
-    row("reference run in 3.9, ms", &runs, |seconds| format!("{:.0}", 1e3 * seconds / f64::from(SEEDS)));
-    row("its events per second, millions", &runs, |seconds| format!("{:.2}", events / seconds / 1e6));
+    row("time for the reference scenario in Kafka 3.9, ms", &runs, |seconds| {
+        format!("{:.0}", 1e3 * seconds / f64::from(SEEDS))
+    });
+    row("reference scenario, million events per second", &runs, |seconds| {
+        format!("{:.2}", events / seconds / 1e6)
+    });
 
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let (found, trials) = (folder.path().to_str().expect("the folder's path is UTF-8"), TRIALS.to_string());
     for profile in ["everything", "elections", "groups"] {
         let search = ["explore", "--era", "3.9", "--profile", profile, "--trials", &trials];
         let spent = seconds(&[&search[..], &["--jobs", "1", "--found", found]].concat(), 1);
-        let work = format!("trials per second in 3.9: {profile}");
+        let work = format!("random trials per second in Kafka 3.9, profile {profile}");
         row(&work, &spent, |seconds| format!("{:.0}", f64::from(TRIALS) / seconds));
     }
 }

@@ -20,7 +20,7 @@ use trial::explore::profile::Profile;
 use trial::explore::trial::Question;
 use trial::scenario::file::Phases;
 
-/// The number of random trials that are timed together as one batch. They use the seeds from 0.
+/// The number of randomly generated test runs (trials) that are timed together as one batch. Their seeds start at 0.
 const TRIALS: u64 = 40;
 /// The number of times a batch of trials is timed.
 const ROUNDS: usize = 5;
@@ -49,7 +49,9 @@ fn explore(criterion: &mut Criterion) {
         };
         let (whole, drawing) = (shortest(ROUNDS, run), shortest(ROUNDS, draw));
         println!(
-            "explore/{profile}: {:.0} trials/s, {:.2} M events/s, {:.0} events and {:.2} ms per trial, {:.1} % of it generating plans; {:.0} trials per hour on one core",
+            "explore/{profile}: {:.0} trials/s, {:.2} M events/s, {:.0} events and {:.2} ms per \
+                 trial, {:.1} % of the time spent generating fault plans; {:.0} trials per hour on one \
+                 core",
             TRIALS as f64 / whole,
             events as f64 / whole / 1e6,
             events as f64 / TRIALS as f64,
@@ -71,7 +73,8 @@ fn explore(criterion: &mut Criterion) {
             black_box(question.trial(seed));
         }
         println!(
-            "explore/{profile}: {:.0} trials per hour on two cores, {:.2} times as many; peak memory {} after {} trials, {} after {}",
+            "explore/{profile}: {:.0} trials per hour on two cores, {:.2} times as many as on one; \
+                 peak memory {} after {} trials, {} after {} trials",
             3600.0 * TRIALS as f64 / two,
             whole / two,
             after_one,

@@ -22,8 +22,10 @@ const AXES: &[Axis] = &[
     ("topics", 100, |size| scenario(3, &topics(size), "", &traffic("100ms", 1, 200), "20s")),
     ("brokers", 3, |size| scenario(size, SPREAD, "", &traffic("20ms", 1, 1500), "30s")),
     ("sends", 3_000, |size| scenario(3, TOPIC, "", &traffic("1ms", 1, size), "40s")),
-    ("records of a send", 1_000, |size| scenario(3, TOPIC, "", &traffic("100ms", size, 3), "10s")),
-    ("records of a produce", 30_000, |size| {
+    ("records per workload interval", 1_000, |size| {
+        scenario(3, TOPIC, "", &traffic("100ms", size, 3), "10s")
+    }),
+    ("records per produce step", 30_000, |size| {
         let produce = format!(r#"{{ "produce": {{ "to": "orders", "count": {size} }} }}"#);
         scenario(3, TOPIC, "", &produce, "10s")
     }),
@@ -110,7 +112,7 @@ fn traffic(every: &str, records: u64, count: u64) -> String {
     )
 }
 
-/// Returns a ZooKeeper scenario that runs `step` and then lets `time` pass.
+/// Returns the JSON of a scenario for a ZooKeeper cluster that runs `step` and then waits for `time`.
 fn scenario(brokers: u64, topics: &str, clients: &str, step: &str, time: &str) -> String {
     in_release("3.9", brokers, topics, clients, &format!(r#"{step}, {{ "run_for": "{time}" }}"#))
 }

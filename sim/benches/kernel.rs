@@ -167,7 +167,8 @@ impl Node for FileHolder {
         match input {
             Input::Start => {
                 for number in 0..FILES / 3 {
-                    let file = env.disk.open(&format!("/file-{number}"), true).expect("a new file");
+                    let file =
+                        env.disk.open(&format!("/file-{number}"), true).expect("a new file can be created");
                     for _ in 0..FILE_SIZE / 1024 {
                         env.disk.append(file, piece(1024)).expect("the disk is not full");
                     }
@@ -258,7 +259,7 @@ fn fork(criterion: &mut Criterion) {
     group.bench_function("first-step", |bencher| {
         let run = |mut fork: World| {
             for _ in 0..3 {
-                fork.step(Time::NEVER).expect("a command is due");
+                fork.step(Time::NEVER).expect("a scheduled command is due");
             }
             fork
         };
@@ -284,14 +285,14 @@ fn endpoints(criterion: &mut Criterion) {
             let answering = runtime.create_node().ip(two.ip()).build();
             let asking = runtime.create_node().ip(one.ip()).build();
             answering.spawn(async move {
-                let endpoint = Endpoint::bind(two).await.expect("a free address");
+                let endpoint = Endpoint::bind(two).await.expect("the simulated address is free");
                 loop {
                     let (message, from) = endpoint.recv_from_raw(1).await.expect("a message");
                     endpoint.send_to_raw(from, 1, message).await.expect("sent");
                 }
             });
             let asked = asking.spawn(async move {
-                let endpoint = Endpoint::bind(one).await.expect("a free address");
+                let endpoint = Endpoint::bind(one).await.expect("the simulated address is free");
                 madsim::time::sleep(std::time::Duration::from_secs(1)).await;
                 for number in 0..MESSAGES / 2 {
                     endpoint.send_to_raw(two, 1, Box::new(number)).await.expect("sent");
@@ -315,7 +316,7 @@ fn endpoints(criterion: &mut Criterion) {
 fn reference_run(criterion: &mut Criterion) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/reference.json");
     let read = |path: &Path| parse::read(path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
-    let quorum = tempfile::NamedTempFile::new().expect("a temporary file");
+    let quorum = tempfile::NamedTempFile::new().expect("a temporary file can be created");
     std::fs::write(&quorum, with_quorum(&path)).expect("the temporary file is writable");
     reference_runs(criterion, &read(&path), "");
     reference_runs(criterion, &read(quorum.path()), "-quorum");
@@ -353,14 +354,14 @@ fn reference_runs(criterion: &mut Criterion, ready: &ValidScenario, with: &str) 
             result.ended
         );
         println!(
-            "  {:.0} us per run, {:.2} M events/s, {:.2} us per delivered record, {:.0} : 1 simulated to real time",
+            "  {:.0} us per run, {:.2} M events/s, {:.2} us per delivered record, {:.0} times as fast as real time",
             whole * 1e6,
             events as f64 / whole / 1e6,
             whole * 1e6 / records as f64,
             result.ended.0 as f64 / 1e6 / whole,
         );
         println!(
-            "  of that the checks are {:.1} %, the hash is {:.1} % (shortest of {ROUNDS} runs with and without)",
+            "  the checks take {:.1} % of the run time and hashing {:.1} % (shortest of {ROUNDS} runs with and without each)",
             share(alone(&World::stop_checking)),
             share(alone(&World::stop_hashing)),
         );
@@ -387,7 +388,7 @@ fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
     for (name, release) in [("high-watermark", "0.10.2"), ("diverging-fetch", "2.8.0")] {
         let path = format!("{}/../scenarios/truncation/{name}.json", env!("CARGO_MANIFEST_DIR"));
-        let era = Era::parse(release).expect("a known Kafka release");
+        let era = Era::parse(release).expect("the Kafka release is known");
         let ready =
             parse::read(Path::new(&path), Some(&era), &[]).unwrap_or_else(|problem| panic!("{problem}"));
         let run = || {
@@ -399,7 +400,8 @@ fn shrinking(criterion: &mut Criterion) {
         let shrunk = run();
         let (saved, spent) = shrunk.saved;
         println!(
-            "shrink/{name}: {} steps become {} in {} tries, {spent} events; forks save {saved} more",
+            "shrink/{name}: {} scenario steps are reduced to {} in {} attempts and {spent} \
+                 simulated events; resuming from clones saves {saved} events",
             ready.scenario().steps.len(),
             shrunk.scenario.steps.len(),
             shrunk.tries,

@@ -16,7 +16,7 @@ pub fn shortest(rounds: usize, run: impl Fn()) -> f64 {
 
 /// Returns the CPU time of the child processes that `run` starts and waits for, in seconds with a resolution of 0.01.
 /// On systems other than Linux, returns the elapsed time.
-#[allow(dead_code, reason = "not every benchmark uses it")]
+#[allow(dead_code, reason = "not every benchmark uses this function")]
 pub fn busy_children(run: impl Fn()) -> f64 {
     let spent = || {
         let told = std::fs::read_to_string("/proc/self/stat").ok()?;
@@ -31,7 +31,7 @@ pub fn busy_children(run: impl Fn()) -> f64 {
 
 /// Returns the CPU time that `run` uses on this thread, in seconds. On systems other than Linux, returns the elapsed
 /// time.
-#[allow(dead_code, reason = "not every benchmark uses it")]
+#[allow(dead_code, reason = "not every benchmark uses this function")]
 pub fn busy(run: impl Fn()) -> f64 {
     let spent = || {
         let told = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;

@@ -20,12 +20,12 @@ use kafka::log::batch::KnownCrc;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The data of one append, or the part of it that remains.
+/// The data that one append wrote to a simulated file, or the part of that data that remains after a truncation.
 #[derive(Clone, Debug)]
 pub(super) struct Piece {
     pub(super) start: u64,
     pub(super) extent: Extent,
-    /// Whether the piece still has the length with which it was appended.
+    /// Whether this still holds all the data of the original append to the file.
     pub(super) whole: bool,
 }
 
@@ -34,14 +34,14 @@ pub(super) struct Piece {
 pub struct File {
     /// The file's older pieces (the data of one append each), grouped into full chunks that clones of the disk share.
     sealed: Arc<Vec<Chunk>>,
-    /// The file's latest pieces, which do not fill a chunk yet. Empty only if the file is empty or a chunk was just
-    /// filled.
+    /// The file's latest appends, which are too few to form a [`Chunk`] yet. Empty only if the file is empty or a chunk
+    /// was just formed.
     recent: Vec<Piece>,
     length: u64,
     common: u64,
     tail: Option<Arc<Vec<Piece>>>,
-    /// The unflushed truncations of durable data, each as its sequence number in the file system journal and the
-    /// resulting file length.
+    /// The file's truncations that removed durable data and are not durable themselves yet. Each is its sequence number
+    /// in the file system journal and the resulting file length.
     truncations: Vec<(u64, u64)>,
 }
 
@@ -158,10 +158,10 @@ impl File {
         while self.length > length {
             if self.recent.is_empty() {
                 let chunk = Arc::make_mut(&mut self.sealed).pop();
-                let mut chunk = chunk.expect("a file that is not empty has pieces");
+                let mut chunk = chunk.expect("a non-empty file has at least one chunk of data");
                 self.recent = std::mem::take(chunk.loosen());
             }
-            let piece = self.recent.pop().expect("a chunk is not empty");
+            let piece = self.recent.pop().expect("a chunk of a file is never empty");
             self.length = piece.start;
             if piece.start < length {
                 let (kept, gone) = (piece.part(piece.start, length), piece.part(length, piece.end()));
@@ -206,8 +206,8 @@ impl File {
         self.tail.is_some()
     }
 
-    /// Makes the file's truncations durable whose sequence number in the file system journal is below `number`. The
-    /// data that they removed is lost permanently.
+    /// Makes the file's truncations durable, up to but excluding the sequence number `number` in the file system
+    /// journal. The data that they removed is lost permanently.
     pub fn commit_truncations(&mut self, number: u64) {
         let committed = self
             .truncations
@@ -365,7 +365,7 @@ impl File {
         self.flush();
     }
 
-    /// Returns the unflushed data: the pieces after the prefix that the file's current and durable contents share.
+    /// Returns the file's unflushed data: everything after the prefix that its current and its durable contents share.
     fn unflushed(&self) -> Vec<Piece> {
         let sealed = self.sealed.iter().filter(|chunk| chunk.end() > self.common);
         let pieces = sealed.map(Chunk::pieces).chain([Cow::Borrowed(&self.recent[..])]);

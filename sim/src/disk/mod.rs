@@ -40,8 +40,8 @@ use std::sync::Arc;
 use tree::Tree;
 use write_back::WriteBack;
 
-/// Closed, unlinked files are freed once there are more than `GARBAGE` of them and they exceed 1/`PART` of all files.
-/// Finding them takes a scan of every file.
+/// The threshold for freeing the memory of files that are closed and deleted. Finding them takes a scan of every file,
+/// so they are freed only when there are more than this many, and more than 1/`PART` of all files.
 const GARBAGE: u32 = 64;
 const PART: u32 = 16;
 /// A read or write costs one extra microsecond for this many bytes.
@@ -51,10 +51,10 @@ const NAME_COST: u64 = 5;
 #[derive(Clone, Debug, Default)]
 struct Slot {
     file: File,
-    /// The time since which the file has had unflushed changes, if it has any.
+    /// The time at which the file became dirty. Meaningful only while the file has unflushed changes.
     dirty_since: Time,
-    /// The sequence number, in the file system journal, of the file's last truncation. 0 if there was none since the
-    /// last write-back.
+    /// The sequence number, in the file system journal, of the file's latest truncation. 0 if the file has not been
+    /// truncated after the operating system last wrote it back.
     truncated: u64,
     /// The process incarnation that has the file open, or 0 if the file is closed.
     opened_in: u32,
@@ -77,12 +77,13 @@ pub struct SimDisk {
     slots: Arc<Vec<Arc<Slot>>>,
     tree: Arc<Tree>,
     free: Vec<u32>,
-    /// The truncations of durable data since the file system journal was last committed.
+    /// The file truncations that removed durable data and that the file system journal has not committed yet.
     truncations: Vec<Truncation>,
     write_back: WriteBack,
-    /// An upper bound on the number of files that became closed and unlinked since such files were last freed.
+    /// An upper bound on the number of files that are closed and deleted, but whose memory has not been freed yet.
     garbage: u32,
-    /// The process incarnation, from 1. Every [`FileId`] contains it, which detects ids that are kept across a restart.
+    /// The incarnation number of the machine's process, from 1. Every [`FileId`] contains it, so that the use of a file
+    /// handle from before a restart is detected.
     life: u32,
     journal: Journal,
     broken: bool,
@@ -301,8 +302,8 @@ impl SimDisk {
         Some(file.read(0, file.length() as usize))
     }
 
-    /// Returns a copy of the disk from which `kafka::log::inspect` can read logs: read faults are cleared, and the
-    /// incarnation number is new.
+    /// Returns a copy of the disk from which `kafka::log::inspect` can read logs. In the copy, injected read faults are
+    /// cleared and no file is open.
     pub fn to_look_at(&self) -> SimDisk {
         let mut copy = self.clone();
         copy.broken = false;
@@ -343,7 +344,11 @@ impl SimDisk {
     /// # Panics
     /// If the file id belongs to an earlier incarnation of the process, which is a bug in the node.
     fn slot(&self, file: FileId) -> Option<u32> {
-        assert_eq!(file.0 >> 24, self.life & 0xff, "a file opened by an earlier incarnation is used");
+        assert_eq!(
+            file.0 >> 24,
+            self.life & 0xff,
+            "a process uses a file opened by an earlier incarnation of that process"
+        );
         let slot = file.0 & 0xff_ffff;
         (self.slots.get(slot as usize)?.opened_in == self.life).then_some(slot)
     }
@@ -360,7 +365,8 @@ impl SimDisk {
         if *unreadable { Err(DiskError::Io) } else { Ok(file) }
     }
 
-    /// Returns a file that is about to be changed or flushed, after applying any write-back that is due.
+    /// Returns a file that is about to be changed or flushed. If the operating system would have written the file back
+    /// by now, its data is first made durable.
     #[inline]
     fn open_file_mut(&mut self, file: FileId) -> Result<&mut File, DiskError> {
         let slot = self.slot(file).ok_or(DiskError::Io)?;
@@ -374,8 +380,8 @@ impl SimDisk {
         Ok(&mut self.slot_mut(slot).file)
     }
 
-    /// Marks a file as written back by the operating system. With an ordered journal, making a truncation durable also
-    /// commits all earlier journal entries.
+    /// Marks a file as written back by the operating system. If the file was truncated and the file system has an
+    /// ordered journal, all journal entries before the truncation become durable too.
     fn mark_written_back(&mut self, slot: u32) {
         let Slot { file, truncated, .. } = self.slot_mut(slot);
         file.flush();
@@ -432,7 +438,8 @@ impl SimDisk {
         })
     }
 
-    /// Counts files that may have become closed and unlinked, and frees such files once there are enough of them.
+    /// Adds `files` to the count of files that may be both closed and deleted. When the count passes a threshold, frees
+    /// the memory of all such files.
     fn may_be_garbage(&mut self, files: u32) {
         self.garbage += files;
         if self.garbage > GARBAGE.max(self.slots.len() as u32 / PART) {
@@ -465,8 +472,8 @@ impl SimDisk {
         }
     }
 
-    /// If the file system has an ordered journal, makes every directory operation and truncation durable, as any flush
-    /// does.
+    /// Commits the file system journal, as ext4 and XFS do on every flush: all directory operations and truncations
+    /// become durable. Does nothing if the file system has no ordered journal.
     fn commit_journal(&mut self) {
         if self.journal != Journal::InOrder {
             return;

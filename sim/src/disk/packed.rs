@@ -19,8 +19,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The number of pieces (appends to a file) that are stored together as a chunk. It is small, because the last pieces
-/// of every file stay uncompressed until they fill a chunk, and because reading one piece decompresses its whole chunk.
+/// The number of appends to a file that are stored and compressed together as one chunk. It is small for two reasons: a
+/// file's latest appends stay uncompressed until they fill a chunk, and reading one append decompresses its whole
+/// chunk.
 pub(super) const CHUNK: usize = 16;
 
 /// The memory overhead in bytes of one uncompressed [`Piece`] of a file, excluding its body.
@@ -29,12 +30,12 @@ pub(super) const LOOSE: u64 = 128;
 /// The memory overhead in bytes of one [`Piece`] of a file in a compressed chunk.
 pub(super) const PACKED: u64 = 8;
 
-/// A chunk of a file is compressed as a whole only if its pieces average at most this many bytes, since reading one
-/// piece decompresses all of them.
+/// The maximum average size, in bytes, of the appends in a file chunk that is compressed as a whole. Larger appends are
+/// not compressed together, because reading one of them would decompress all.
 const SMALL: u64 = 512;
 
-/// From this file position on, the data of each large append is compressed separately ([`super::shrunk`]). Most files
-/// are shorter.
+/// The file size above which a simulated file's large appends are compressed, each separately ([`super::shrunk`]). Most
+/// files are shorter.
 const LONG: u64 = 512 * 1024;
 
 /// The codec for chunks of simulated files. The fastest is enough: the data is rarely read again, and one producer's
@@ -121,11 +122,12 @@ impl Chunk {
         }
         match self {
             Chunk::Loose(pieces) => Arc::make_mut(pieces),
-            Chunk::Packed(_) | Chunk::Shrunk(_) => unreachable!("the chunk was just unpacked"),
+            Chunk::Packed(_) | Chunk::Shrunk(_) => unreachable!("the file chunk was just decompressed"),
         }
     }
 
-    /// Compresses this chunk of the file if its pieces are small, or if it starts at a high file position.
+    /// Compresses this chunk of the file if its appends are small, or if it starts at or after the file position
+    /// [`LONG`].
     pub fn pack(&mut self) {
         let Chunk::Loose(pieces) = self else { return };
         let (start, length) =
@@ -194,7 +196,7 @@ impl Pool {
 
 impl Packed {
     fn bytes(&self) -> Bytes {
-        COMPRESSION.decompress(&self.compressed).expect("a packed chunk holds valid compressed data").into()
+        COMPRESSION.decompress(&self.compressed).expect("a compressed file chunk can be decompressed").into()
     }
 
     /// Returns the [`Piece`] with index `number`, as a slice of the chunk's decompressed `bytes`.

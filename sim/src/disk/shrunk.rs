@@ -23,8 +23,8 @@ pub(super) struct Shrunk {
     end: u64,
 }
 
-/// A chunk of a file before and after compression. Holding the original batch bodies keeps their memory addresses from
-/// being reused.
+/// A recently compressed chunk of a file, together with its uncompressed data. Other replicas recognize that data by
+/// its memory address, so it is kept here to prevent the address from being reused.
 struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,
@@ -91,10 +91,7 @@ impl Shrunk {
 
 fn restored(piece: &Piece) -> Piece {
     with_body(piece, |body| {
-        Decoder::new()
-            .decompress_vec(body)
-            .expect("a compressed piece of a file holds valid compressed data")
-            .into()
+        Decoder::new().decompress_vec(body).expect("the compressed data of a file can be decompressed").into()
     })
 }
 

@@ -24,8 +24,8 @@ struct Directory {
     /// The directory's operations that are not durable yet, each with its time and its sequence number in the file
     /// system journal.
     pending: Vec<(u64, Time, Operation)>,
-    /// Whether a fault removed a file from the directory, so that replaying `pending` on `durable` may not produce
-    /// `live`.
+    /// Whether an injected fault removed a file from the directory. If so, applying the pending operations to the
+    /// durable entries may not produce the current entries.
     has_lost: bool,
 }
 
@@ -176,7 +176,8 @@ impl Tree {
         }
     }
 
-    /// Makes the directory operations durable whose sequence number in the file system journal is below `operation`.
+    /// Makes the directory operations durable, up to but excluding the sequence number `operation` in the file system
+    /// journal.
     pub fn flush_before(&mut self, operation: u64) {
         for number in self.changed.clone() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);
@@ -243,8 +244,8 @@ impl Tree {
         }
     }
 
-    /// Returns, for each of the `slots` entries of the file table, whether the file has a name: currently, durably, or
-    /// in an unflushed directory operation.
+    /// Returns, for each of the `slots` entries of the file table, whether any directory refers to the file. Current
+    /// entries, durable entries and unflushed directory operations all count.
     pub fn named_files(&self, slots: usize) -> Vec<bool> {
         let mut files = vec![false; slots];
         let mut seen = vec![false; self.directories.len()];

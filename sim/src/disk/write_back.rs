@@ -25,8 +25,8 @@ pub struct WriteBack {
     pub now: Time,
     /// How long data stays dirty before it is written back. `None` disables write-back.
     pub after: Option<Micros>,
-    /// The time of any one of the periodic write-back checks. All other checks are a multiple of the interval away from
-    /// it.
+    /// A reference time at which the operating system checks for data to write back. The check repeats at a fixed
+    /// interval before and after this time.
     pub a_look: Time,
 }
 

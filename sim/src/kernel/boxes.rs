@@ -1,10 +1,10 @@
-//! A pool that reuses the boxes of delivered messages for new messages. A box that was just read is still in the CPU
-//! cache.
+//! A pool that reuses the heap allocations (`Box`es) of delivered messages for new messages. A box that was just read
+//! is still in the CPU cache.
 
 /// The maximum number of spare boxes in the pool: about as many messages as a process sends when it handles one input.
 const KEPT: usize = 8;
 
-/// A pool of spare boxes to reuse for messages. Their contents are placeholders.
+/// A pool of spare heap allocations (`Box`es) to reuse for messages. Each holds a placeholder value.
 pub(crate) struct Boxes<T>(Vec<Box<T>>);
 
 impl<T> Default for Boxes<T> {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub struct Calendar {
     entries: Arc<Vec<Entry>>,
-    /// The cursor into the list of scheduled commands: the number of commands that have been taken.
+    /// The index of the next command in the list of scheduled commands. All earlier ones have been taken.
     done: usize,
     /// The sort key (time and order) of the next scheduled command, if there is one.
     next: Option<Key>,
@@ -65,7 +65,10 @@ impl Calendar {
         };
         self.done += 1;
         self.next = self.entries.get(self.done).map(|entry| entry.key);
-        Some((taken.0, taken.1.expect("entries at or after the cursor still have their command")))
+        Some((
+            taken.0,
+            taken.1.expect("a scheduled command that has not been taken yet is still in the list"),
+        ))
     }
 }
 

@@ -1,10 +1,12 @@
-//! Counts how often each part of the cluster state (roles, logs, send results) has changed. Code that evaluates a
-//! condition after every event can skip the evaluation until a part that it reads has changed.
+//! Counts how often each part of the cluster state has changed: the roles of processes and replicas, the logs, and the
+//! results of producers' `send()` calls. Code that evaluates a condition after every event can skip the evaluation
+//! until a part that it reads has changed.
 
 use crate::world::facts::Observed;
 use kafka::command::Delivery;
 
-/// The number of events that changed each part of the cluster state: roles, logs and send results.
+/// The number of events that changed each part of the cluster state: the roles of processes and replicas, the logs, and
+/// the results of producers' `send()` calls.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct Changes {
     /// The number of events that changed a process's status or role, a replica's role, leader epoch or ISR, or any
@@ -16,8 +18,8 @@ pub(crate) struct Changes {
     answers: u64,
 }
 
-/// Which parts of the cluster state a condition reads: logs, send results, or both. Changes to the roles of processes
-/// and replicas always count.
+/// Which parts of the cluster state a scenario's wait condition depends on: replica logs, the results of producers'
+/// `send()` calls, or both. Every condition also depends on the roles of processes and replicas.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LooksAt {
     pub logs: bool,
@@ -34,8 +36,8 @@ impl LooksAt {
 }
 
 impl Changes {
-    /// Updates the counters after one event. `has_turned` is true if a replica's role, leader epoch or ISR may have
-    /// changed.
+    /// Updates the counts of cluster state changes after one event. `has_turned` is true if a replica's role, leader
+    /// epoch or ISR may have changed.
     #[inline]
     pub fn count(&mut self, observed: &Observed<'_>, has_turned: bool) {
         self.roles += u64::from(has_turned || !observed.lives.is_empty());

@@ -1,4 +1,5 @@
-//! Applies the effects of a process's step, such as sending a message, in order, and reports them to the recorder.
+//! Applies, in order, the effects that a process requests when it handles an input, such as sending a message. Also
+//! reports them to the event recorder.
 
 use super::probe::Chore;
 use super::{Kernel, Pending};
@@ -23,8 +24,9 @@ use kafka::time::{Micros, Time};
 /// Returns how long a node's connection attempt waits for a response, unless the node cancels it earlier.
 ///
 /// A client picks its first `bootstrap.servers` entry at random, and a scenario cannot control that choice. In Kafka
-/// before 2.7, picking an unreachable broker costs two minutes. Bootstrapping uses the short timeout instead, because
-/// the result of a scenario that starts a client while a broker is down would otherwise depend on the seed.
+/// before 2.7, picking an unreachable broker costs two minutes. The simulator gives such a bootstrap connection the 10
+/// s timeout instead. Otherwise the result of a scenario that starts a client while a broker is down would depend on
+/// the seed.
 fn connect_timeout(slot: &NodeSlot) -> Micros {
     let is_bootstrapping = match &*slot.process {
         Process::Producer(producer) => producer.is_bootstrapping(),
@@ -125,7 +127,7 @@ impl World {
             );
             let (opener, channel) = network
                 .as_accepted(to.connection)
-                .expect("the connection is open, because its request was just served");
+                .expect("the connection is open, because the request on it was just handled");
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
             if self.is_watched() {
                 for event in send_events(verdict) {
@@ -165,7 +167,7 @@ impl World {
         self.kernel.scratch.deliveries.push((node, delivery));
     }
 
-    /// Adds work to a node's inbox that results from that node's own action.
+    /// Queues a notification for a node about the result of its own action, such as a request that could not be sent.
     fn push_to_inbox(&mut self, node: NodeId, cause: EventId, at: Time, work: Work) {
         self.kernel.machines[usize::from(node.0)].inbox.push_back(Item { at, cause, work });
     }
@@ -234,7 +236,8 @@ impl World {
         let Some(connection) = self.kernel.network.connections.get(id) else { return };
         let ((from, to), channel) = (connection.ends(direction), connection.channel);
         if let Some(fact) = packet_fact(packet, to, channel, event) {
-            // No process handles the packet, so it has no event of its own. Attach it to the event that sent it.
+            // Record the packet under the event that sent it. No process handles the packet, so it has no event of its
+            // own.
             let sent_by = self.kernel.scheduler.cause;
             let last = EventId(self.kernel.events.saturating_sub(1));
             if let Some(moments) = &mut self.moments {

@@ -32,8 +32,8 @@ use kafka::time::Time;
 pub enum EventKind {
     /// A process started.
     Start = 1,
-    /// A process woke up at its deadline. The header's `detail` is the number of busy-loop iterations that the event
-    /// represents.
+    /// A process woke up at its deadline. If the process was in a busy loop, the number of iterations is hashed with
+    /// the event.
     Wake = 2,
     /// A process received a command.
     Command = 3,
@@ -258,7 +258,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::ZooKeeper(request) => zookeeper::request(hash, request),
-        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
     }
 }
@@ -457,7 +457,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
             }
         }
         Response::ZooKeeper(response) => zookeeper::response(hash, response),
-        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
     }
 }
@@ -477,8 +477,8 @@ pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
 /// The value that represents `None` in a four-byte field of the hash input. No id or epoch has this value.
 const NONE: i32 = i32::MIN;
 
-/// Hashes a message that has no hand-written encoding by its `Debug` text, which has the API's name and every field and
-/// is the same on every machine. A frequent message needs its own encoding for speed.
+/// Hashes a message by its `Debug` text, for messages that have no hand-written encoding. That text has the API's name
+/// and every field, and is the same on every machine. It is slow, so frequent messages need their own encoding.
 #[cold]
 fn by_debug_text(hash: &mut RunningHash, message: &dyn std::fmt::Debug) {
     head(hash, 254, 0, 0);

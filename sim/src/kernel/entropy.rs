@@ -20,7 +20,7 @@ use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
 use rand_core::SeedableRng;
 
-/// What a random value is used for. The values that a node's process draws are further divided by their `Purpose`.
+/// What a random value is used for, such as message latency. Each use has its own independent random values.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Domain {
@@ -32,7 +32,7 @@ pub enum Domain {
     Node = 3,
     /// Which unflushed writes survive a power failure.
     PowerLoss = 4,
-    /// The time offset, within its period, at which a process's periodic task runs once the scenario starts.
+    /// When a process's periodic task, such as a heartbeat, first runs after the scenario starts.
     Phase = 5,
 }
 
@@ -42,7 +42,8 @@ pub struct Entropy {
     cache: Vec<Line>,
 }
 
-/// One cached block of a ChaCha8 stream. No stream has the number 0, so the default value is an empty cache entry.
+/// One cached block of a ChaCha8 random stream. The default value has stream number 0, which no stream uses, and so
+/// marks an empty cache entry.
 #[derive(Copy, Clone, Default)]
 struct Line {
     stream: u64,
@@ -124,12 +125,14 @@ impl Entropy {
         mix(u64::from(word) << 32 | (at.0 & ((1 << WORD_BITS) - 1)))
     }
 
-    /// Returns a node's `ordinal`-th random value for a purpose, in the incarnation `life`.
+    /// Returns the `ordinal`-th random value that a node's process draws for `purpose`. `life` is the process's
+    /// incarnation number.
     pub fn of_node(&self, node: NodeId, life: u32, purpose: Purpose, ordinal: u32) -> u64 {
         self.ordinal(Domain::Node, purpose as u8, node, life, ordinal)
     }
 
-    /// Returns the `ordinal`-th random value for the power failure that ended the incarnation `life`.
+    /// Returns the `ordinal`-th random value for deciding which writes survive a power failure. `life` is the
+    /// incarnation number of the process that the failure ended.
     pub fn of_power_loss(&self, node: NodeId, life: u32, ordinal: u32) -> u64 {
         self.ordinal(Domain::PowerLoss, 0, node, life, ordinal)
     }

@@ -39,7 +39,7 @@ pub struct Machine {
     pub deadline_cause: EventId,
     /// Set while the process is in a busy loop: it wakes up repeatedly and changes nothing.
     pub spin: Option<Spin>,
-    /// The number of random values that this incarnation has drawn, by purpose.
+    /// The number of random values that the process has drawn since it started, counted separately for each `Purpose`.
     pub draws: [u32; PURPOSES],
     /// The CPU time used so far.
     pub cpu: Micros,
@@ -59,7 +59,8 @@ pub struct Spin {
 /// The maximum number of `Purpose` variants. Each process counts its random values separately for each purpose.
 const PURPOSES: usize = 16;
 
-/// A process in a busy loop runs a real iteration again after this time, even if no other event occurs.
+/// The longest time for which the simulator skips the iterations of a process's busy loop. After this time it runs one
+/// iteration, even if no other event has occurred.
 pub const LONGEST_SPIN: Micros = Micros(1000);
 
 impl Machine {
@@ -102,8 +103,8 @@ impl Machine {
         self.due.map(|due| due.max(self.busy_until))
     }
 
-    /// Stores the wake-up deadline that the process requested in a step that ended at `busy_until`. Due wake-ups and
-    /// inbox entries are handled in time order, so neither starves the other.
+    /// Stores the time at which the process wants to be woken. The wake-up is not due before the CPU is free
+    /// (`busy_until`). Wake-ups and inbox entries are handled in time order, so neither starves the other.
     #[inline]
     pub fn set_deadline(&mut self, deadline: Option<Time>, woken: bool, cause: EventId) {
         if woken || deadline != self.deadline {
@@ -151,7 +152,7 @@ pub struct NodeEntropy<'a> {
     pub node: NodeId,
     /// The node's incarnation number.
     pub life: u32,
-    /// The number of random values drawn so far, by purpose.
+    /// The number of random values that the process has drawn so far, counted separately for each `Purpose`.
     pub draws: &'a mut [u32; PURPOSES],
 }
 

@@ -63,7 +63,8 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// The number of records delivered to consumers.
     pub delivered_records: u64,
-    /// How often roles, logs and send results have changed. Lets callers skip a condition whose inputs are unchanged.
+    /// Counts of changes to the cluster state. Callers use them to avoid evaluating a condition again when nothing that
+    /// it reads has changed.
     pub changes: Changes,
     /// The profiler to which the kernel reports its current activity, if profiling is on.
     pub probe: Option<Arc<Probe>>,
@@ -128,9 +129,9 @@ pub struct Scheduler {
     pub calendar: Calendar,
     /// The source of all random values in the run.
     pub entropy: Entropy,
-    /// True for seed 0, which has no network jitter.
+    /// Whether network jitter is disabled, which is the case for seed 0.
     pub calm: bool,
-    /// The event that is recorded as the cause of newly scheduled entries.
+    /// The event that is being handled. It is stored as the cause of everything that is scheduled meanwhile.
     pub cause: EventId,
     /// Whether simultaneous events are ordered at random.
     draw_ties: bool,
@@ -163,8 +164,9 @@ impl Scheduler {
         self.calm = seed == 0;
     }
 
-    /// Returns the number that orders an event among simultaneous ones: 0 unless that order is random. The number is
-    /// derived from the two nodes, the time `at` at which the event is caused, and `about`.
+    /// Returns the tie-breaker that orders an event among events with the same time. It is 0 unless such events are
+    /// ordered at random. The random value is derived from the two nodes, the time `at` at which the event is caused,
+    /// and the number `about`.
     #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
         if !self.draw_ties {

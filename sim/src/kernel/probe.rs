@@ -29,15 +29,15 @@ const CHORES: [&str; 6] = [
 ];
 const NODES: [&str; 7] =
     ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
-/// The profiler's labels for a process's inputs that are not messages. Their counters are followed by a request and a
-/// response counter per API.
+/// The profiler's labels for the inputs of a process that are not messages, such as timers. In the profiler's table,
+/// these come first, followed by one request and one response counter per API.
 const PLAIN: [&str; 5] = ["starts", "timers", "commands", "watches", "connections"];
 const INPUTS: usize = PLAIN.len() + 2 * ApiKey::ALL.len();
 
 /// The profiler's state: the current activity of a run, and the sample and event counts of every activity.
 pub struct Probe {
     now: AtomicUsize,
-    /// The counters for the simulator's own work, followed by those for each input of each kind of node.
+    /// The profiler's counters: first those for the simulator's own work, then one for each kind of node and input.
     counts: Vec<Counts>,
 }
 
@@ -52,9 +52,9 @@ struct Counts {
 pub struct Activity {
     /// What performed the activity: a kind of node, or the simulator (Trial) itself.
     pub who: &'static str,
-    /// The work that was done, or the kind of input that was handled.
+    /// The label of the profiled activity: the simulator's own task, or the kind of input that a node handled.
     pub what: String,
-    /// The number of events in this activity. Zero for the simulator's own work.
+    /// The number of simulated events in this profiled activity. Zero for the simulator's own work, such as checking.
     pub events: u64,
     /// The number of profiler samples that found a run in this activity.
     pub looks: u64,

@@ -133,7 +133,7 @@ impl<T> Queue<T> {
     pub fn pop(&mut self) -> Option<T> {
         let Entry { slot, .. } = self.heap.pop()?;
         self.free.push(slot);
-        Some(self.slab[slot as usize].take().expect("an entry of the heap has a payload"))
+        Some(self.slab[slot as usize].take().expect("every key in the event queue has a payload"))
     }
 
     /// Returns all payloads, in no particular order.
@@ -152,7 +152,7 @@ impl<T> Queue<T> {
     }
 }
 
-/// The time at which each node next needs the CPU (its turn). A node has at most one turn.
+/// The CPU schedule: for each node, the one time at which it next needs the CPU.
 #[derive(Clone, Default)]
 pub struct Turns {
     keys: Vec<Key>,

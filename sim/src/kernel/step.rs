@@ -48,14 +48,18 @@ impl World {
                 self.kernel.turns_to(Chore::Scenario);
                 return None;
             }
-            assert!(first.at >= self.nodes.now, "time goes back from {:?} to {first:?}", self.nodes.now);
+            assert!(
+                first.at >= self.nodes.now,
+                "virtual time would move backwards from {:?} to {first:?}",
+                self.nodes.now
+            );
             self.nodes.now = first.at;
             let acted = if first == turn {
                 self.take_turn(NodeId(node as u16))
             } else if first == arrival {
                 self.take_pending()
             } else {
-                let (node, command) = scheduler.calendar.pop().expect("there is a next command");
+                let (node, command) = scheduler.calendar.pop().expect("a scheduled command is due");
                 self.give(node, EventId::default(), Work::Command(Box::new(command)))
             };
             if acted.is_some() {
@@ -190,7 +194,7 @@ impl World {
             Status::Up => self.kernel.machines[index].wants_cpu(),
             Status::Down | Status::Paused => None,
         };
-        // A process that should have run while it was paused runs immediately.
+        // If a process was due to run while it was paused, it runs as soon as it is resumed.
         let at = wanted.map_or(Time::NEVER, |at| at.max(self.nodes.now));
         if scheduler.turns.get(index).at == at {
             return;
@@ -370,8 +374,8 @@ impl World {
         let kernel = &mut self.kernel;
         let id = EventId(kernel.events);
         kernel.events += 1;
-        // The results that clients delivered to applications are kept until the next event starts, because scenario
-        // conditions read them.
+        // Clear the previous event's client results, such as acknowledged records. They were kept until now because
+        // scenario conditions read them between events.
         kernel.scratch.deliveries.clear();
         kernel.scheduler.cause = id;
         kernel.cause = cause;
@@ -428,8 +432,8 @@ impl World {
         let process_role = process.process_role();
         changes.roles +=
             u64::from(std::mem::replace(&mut machine.process_role, process_role) != process_role);
-        // An `Effect::Note` only describes the run, so it does not count as an effect: a run must be the same whether
-        // or not notes are recorded.
+        // Ignore `Effect::Note` when deciding whether the process did anything. A note is only a log entry, and a run
+        // must be the same whether or not notes are recorded.
         let has_no_effect = effects.iter().all(|effect| matches!(effect, Effect::Note(_)));
         let changed_nothing = has_no_effect && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
@@ -460,7 +464,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Skips the iterations of a node's busy loop that changes nothing, up to the next event on another node.
+    /// Fast-forwards a node that is in a busy loop which changes nothing: its iterations are skipped up to the next
+    /// event on another node.
     fn spin(&mut self, node: NodeId, cost: Micros) {
         let index = usize::from(node.0);
         let Kernel { scheduler, machines, .. } = &mut self.kernel;
@@ -516,7 +521,7 @@ impl World {
         self.kernel.turns_to(Chore::Scenario);
     }
 
-    /// Records the clients that have been waiting for a long time, so that the printed story of the run explains why
+    /// Records which clients have been waiting for a long time, so that the run's printed output can explain why
     /// nothing happens.
     #[cold]
     fn record_long_waits(&mut self, event: EventId) {

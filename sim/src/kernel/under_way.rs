@@ -20,7 +20,8 @@ impl World {
             }
         };
         let connections = &self.kernel.network.connections;
-        // Packets wait until a machine has power again, but a new process never reads its predecessor's connections.
+        // Skip connections whose server process has ended. Their packets may still arrive when the machine has power
+        // again, but the restarted process never reads them.
         let is_read = |connection: &&Connection| connection.acceptor_end != AcceptorEnd::Gone;
         let read: BTreeSet<u32> =
             connections.all().filter(is_read).map(|connection| connection.id.0).collect();

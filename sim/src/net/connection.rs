@@ -58,7 +58,7 @@ pub struct Connection {
     pub opener: NodeId,
     /// The node that accepts the connection.
     pub acceptor: NodeId,
-    /// The [`Channel`] for which the connecting node opened this connection.
+    /// The purpose ([`Channel`]) for which the connecting node opened this connection.
     pub channel: Channel,
     /// The state of the connection as seen by the process that opened it.
     pub opener_end: OpenerEnd,
@@ -160,8 +160,8 @@ impl Connection {
     }
 }
 
-/// All connections by id. An id combines an index into the table with the number of times that entry has been used, so
-/// lookup is direct and ids are unique.
+/// The table of all connections. A connection id consists of an index into the table and the number of times that table
+/// entry has been used. Lookup is therefore direct, and no id is reused.
 #[derive(Clone, Default)]
 pub struct Connections {
     slots: Vec<Slot>,
@@ -181,7 +181,8 @@ impl Connections {
     pub fn open(&mut self, opener: NodeId, acceptor: NodeId, channel: Channel) -> ConnectionId {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(Slot::default());
-            u16::try_from(self.slots.len() - 1).expect("fewer than 65536 connections at once")
+            u16::try_from(self.slots.len() - 1)
+                .expect("there are fewer than 65536 connections at the same time")
         });
         let entry = &mut self.slots[usize::from(slot)];
         let id = ConnectionId(u32::from(entry.uses) << SLOT_BITS | u32::from(slot));

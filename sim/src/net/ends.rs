@@ -13,7 +13,7 @@ use kafka::time::Time;
 /// The outcome of a packet that reached a machine.
 #[derive(Debug)]
 pub enum Arrival {
-    /// The packet is for this node's process, which receives this work.
+    /// The packet is passed to this node's process, as this inbox entry.
     For(NodeId, Work),
     /// The machine handled the packet without its process.
     Taken,
@@ -78,8 +78,8 @@ impl Network {
         channels.iter().find(|(peer, name, _)| *peer == to && *name == channel).map(|(_, _, id)| *id)
     }
 
-    /// Registers an outgoing request. Returns its connection and whether the sender's machine still considers that
-    /// connection alive, or `None` if the channel is not connected.
+    /// Registers an outgoing request on a node's connection. Returns the connection, and `true` unless the sender's
+    /// machine already knows that the connection is broken. Returns `None` if there is no open connection.
     #[inline]
     pub(crate) fn call(
         &mut self,
@@ -89,19 +89,22 @@ impl Network {
         call: Option<CallId>,
     ) -> Option<(ConnectionId, bool)> {
         let id = self.find(opener, to, channel)?;
-        let connection = self.connections.get(id).expect("a channel has a connection");
+        let connection = self.connections.get(id).expect("every open channel has a TCP connection");
         if connection.opener_end != OpenerEnd::Open {
             return None;
         }
         if let Some(call) = call {
-            assert!(!connection.outstanding.contains(&call), "{opener} uses {call:?} twice");
+            assert!(
+                !connection.outstanding.contains(&call),
+                "{opener} uses the request id {call:?} twice on one connection"
+            );
             connection.outstanding.push_back(call);
         }
         Some((id, !connection.broken))
     }
 
-    /// Closes a connection from the side that opened it. Returns the connection if it has requests in flight, whose
-    /// failure a [`Work::Lost`] must report.
+    /// Closes a connection from the side that opened it. Returns the connection if it has requests in flight. The
+    /// caller must then queue a [`Work::Lost`] to report that those requests failed.
     pub(crate) fn disconnect(
         &mut self,
         scheduler: &mut Scheduler,
@@ -112,7 +115,7 @@ impl Network {
     ) -> Option<ConnectionId> {
         let id = self.find(opener, to, channel)?;
         self.forget_channel(opener, id);
-        let connection = self.connections.get(id).expect("a channel has a connection");
+        let connection = self.connections.get(id).expect("every open channel has a TCP connection");
         connection.opener_end = OpenerEnd::Closed;
         let unanswered = !connection.outstanding.is_empty();
         if !connection.broken {
@@ -127,7 +130,7 @@ impl Network {
         let Some(connection) = self.connections.get(reply_to.connection) else { return Replied::Nothing };
         assert!(
             connection.acceptor == node,
-            "{node} responds on a connection that {} accepted",
+            "{node} responds on a connection that belongs to the server {}",
             connection.acceptor
         );
         if connection.acceptor_end != AcceptorEnd::Open {
@@ -135,7 +138,9 @@ impl Network {
         }
         match connection.serving.take() {
             Some(serving) if serving.ordinal == reply_to.ordinal => Replied::Sent(serving),
-            serving => panic!("{node} responds to {reply_to:?}, but is handling {serving:?}"),
+            serving => panic!(
+                "{node} responds to request {reply_to:?}, but the request that it is handling is {serving:?}"
+            ),
         }
     }
 
@@ -153,7 +158,7 @@ impl Network {
         let Some(connection) = self.connections.get(id) else { return };
         assert!(
             connection.acceptor == node,
-            "{node} closes a connection that {} accepted",
+            "{node} closes the server end of a connection that belongs to {}",
             connection.acceptor
         );
         if connection.acceptor_end == AcceptorEnd::Open {
@@ -176,7 +181,8 @@ impl Network {
     pub(crate) fn process_gone(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time, silently: bool) {
         self.channels[usize::from(node.0)].clear();
         for id in self.connections.ids(|connection| connection.opener == node) {
-            let connection = self.connections.get(id).expect("the connection was just listed");
+            let connection =
+                self.connections.get(id).expect("the connection id was just read from the connection table");
             let closes = connection.opener_end != OpenerEnd::Closed && !connection.broken;
             connection.opener_end = OpenerEnd::Closed;
             connection.outstanding.clear();
@@ -212,7 +218,8 @@ impl Network {
         for id in self.connections.ids(between) {
             // Requests in flight still arrive. The server sees the close after them.
             self.transmit(scheduler, id, Direction::Forward, Packet::Close, at, Verdict::Send);
-            let connection = self.connections.get(id).expect("the connection was just listed");
+            let connection =
+                self.connections.get(id).expect("the connection id was just read from the connection table");
             connection.broken = true;
             connection.lane(Direction::Backward).finished = true;
             connection.lane(Direction::Backward).backlog.clear();

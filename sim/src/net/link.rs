@@ -28,8 +28,8 @@ pub struct Links {
     shapes: Arc<Vec<Shape>>,
     /// The send queue of each link. Empty while no link has a bandwidth limit.
     queues: Vec<Queue>,
-    /// The links that are watched for their first packet, to detect faults without effect, as (watch number, sender,
-    /// receiver).
+    /// The links on which no packet has been sent since they were given to `watch`, as (watch number, sender,
+    /// receiver). Used to report injected network faults that had no effect.
     watched: Vec<(u32, NodeId, NodeId)>,
 }
 
@@ -38,7 +38,8 @@ pub struct Links {
 struct Queue {
     /// The time at which all queued bytes have been sent.
     free_at: Time,
-    /// The connection whose messages are last in the queue, and the time at which the first of them starts to leave.
+    /// The connection that queued the latest messages on this link, and the time at which the first of those
+    /// consecutive messages starts to be transmitted.
     last: Option<(ConnectionId, Time)>,
 }
 
@@ -118,7 +119,8 @@ impl Links {
         }
     }
 
-    /// Starts the watch `number`, which detects whether any packet is sent on these links, delivered or not.
+    /// Starts to monitor whether any packet, delivered or not, is sent on these links. Pass the same `number` to
+    /// `is_silent` to get the result.
     pub fn watch(&mut self, number: u32, links: &[(NodeId, NodeId)]) {
         self.watched.extend(links.iter().map(|(from, to)| (number, *from, *to)));
     }
@@ -128,8 +130,8 @@ impl Links {
         self.watched.iter().any(|(watch, ..)| *watch == number)
     }
 
-    /// Records that a packet is sent from `from` to `to`, so that `is_silent` returns false for each watch on that
-    /// link.
+    /// Records that a packet is sent from `from` to `to`, for callers that monitor this link with `watch` and
+    /// `is_silent`.
     #[inline]
     pub fn sends(&mut self, from: NodeId, to: NodeId) {
         if !self.watched.is_empty() {

@@ -127,7 +127,7 @@ impl Network {
         self.connections.count()
     }
 
-    /// Sends a packet that is ready at `at`.
+    /// Sends a packet on a connection. `at` is the time at which the sender hands it to the network.
     #[inline]
     pub(crate) fn transmit(
         &mut self,
@@ -173,7 +173,10 @@ impl Network {
         }
         let lane = direction as usize;
         while connection.lanes[lane].backlog.front().is_some_and(|parked| parked.held_by.is_none()) {
-            let parked = connection.lanes[lane].backlog.pop_front().expect("the backlog is not empty");
+            let parked = connection.lanes[lane]
+                .backlog
+                .pop_front()
+                .expect("the queue of blocked packets is not empty");
             dispatch(&mut self.links, scheduler, connection, direction, parked, at);
         }
     }
@@ -216,7 +219,10 @@ impl Network {
                 connection.lanes[direction as usize].backlog.iter().any(|parked| parked.held_by == Some(rule))
             };
             for id in self.connections.ids(holds) {
-                let connection = self.connections.get(id).expect("the connection was just listed");
+                let connection = self
+                    .connections
+                    .get(id)
+                    .expect("the connection id was just read from the connection table");
                 let lane = direction as usize;
                 for index in 0..connection.lanes[lane].backlog.len() {
                     if connection.lanes[lane].backlog[index].held_by == Some(rule) {

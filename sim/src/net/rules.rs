@@ -43,7 +43,8 @@ pub enum Verdict {
 }
 
 impl MessageRules {
-    /// Adds a rule that holds, delays or drops matching messages. It is checked after all existing rules.
+    /// Adds an injected fault (a rule) that holds, delays or drops matching messages. Rules that were added earlier
+    /// take precedence.
     pub fn add(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = MessageRuleId(self.next);
         self.next += 1;
@@ -56,18 +57,18 @@ impl MessageRules {
         self.rules.retain(|rule| rule.id != id);
     }
 
-    /// Returns the number of messages that an active rule has held, delayed or dropped.
+    /// Returns the number of messages that an active injected fault has held, delayed or dropped.
     pub fn taken(&self, id: MessageRuleId) -> u32 {
         self.rules.iter().find(|rule| rule.id == id).map_or(0, |rule| rule.taken)
     }
 
-    /// Returns whether no rule that holds, delays or drops messages is active.
+    /// Returns whether there is no active injected fault that holds, delays or drops messages.
     pub fn is_empty(&self) -> bool {
         self.rules.is_empty()
     }
 
-    /// Decides whether to send, delay, hold or drop a request from `opener` to `acceptor`, or its response. Counts the
-    /// message for the rule that matches.
+    /// Decides whether to send, delay, hold or drop a request from `opener` to `acceptor`, or its response. If an
+    /// injected fault matches the message, that fault's message count is incremented.
     #[inline]
     pub fn judge(
         &mut self,

@@ -28,8 +28,10 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
         }
         Operation::MetadataLogEnds => {
             let node = |(id, end): (&str, At<'_>)| {
-                let [_, offset] =
-                    end.list()?.try_into().map_err(|_| end.bad("expected an epoch and an offset"))?;
+                let [_, offset] = end
+                    .list()?
+                    .try_into()
+                    .map_err(|_| end.bad("expected a leader epoch and an end offset"))?;
                 Ok((id.to_owned(), offset.integer()?))
             };
             Some(log_ends(
@@ -62,8 +64,8 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
     })
 }
 
-/// Reads a recorded result that is `"ok"`, an error, or one of these per partition. With several errors, the first is
-/// used.
+/// Parses the result that an operation had on the real cluster: `"ok"`, an error, or one of these per partition. If
+/// there are several errors, the first is used.
 fn outcome(at: &At<'_>) -> Result<String, Found> {
     if at.value.is_string() {
         return match at.text()? {
@@ -135,8 +137,8 @@ pub(super) fn directories(mut brokers: Vec<(String, Vec<String>)>) -> String {
 /// Formats each node's metadata log end relative to the longest log. Absolute offsets cannot be compared, because the
 /// real cluster's log grows constantly and existed before the recording started.
 pub(super) fn log_ends(nodes: Vec<(String, i64)>) -> String {
-    /// Metadata log ends within this many offsets count as equal: reading all nodes takes time, and a record is
-    /// appended twice a second.
+    /// The metadata logs of two nodes count as equally long if their end offsets differ by at most this much. Reading
+    /// all nodes takes time, and meanwhile a record is appended twice a second.
     const SAME: i64 = 3;
     let longest = nodes.iter().map(|(_, end)| *end).max().unwrap_or(0);
     by_node(nodes, |end| match *end {
@@ -172,7 +174,8 @@ fn by_node<T>(mut nodes: Vec<(String, T)>, words: impl Fn(&T) -> String) -> Stri
     all.join("; ")
 }
 
-/// Returns whether two results are equal, treating the old and new exception names of error code 6 as equal.
+/// Returns whether the real and the simulated result of an operation are equal. `NotLeaderForPartitionException` and
+/// its newer name `NotLeaderOrFollowerException` (error code 6) count as equal.
 pub(super) fn same(recorded: &str, ours: &str) -> bool {
     let newest = |text: &str| text.replace("NotLeaderForPartitionException", "NotLeaderOrFollowerException");
     newest(recorded) == newest(ours)

@@ -19,17 +19,17 @@ use std::collections::BTreeMap;
 /// Checkpointed high watermarks, by partition and broker id.
 type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
 
-/// The high watermark checkpoints that were rewritten after the last change that a script recording a real cluster can
-/// observe.
+/// Tracks the high watermark checkpoints that brokers rewrite after the rest of the cluster state has stopped changing.
+/// A recording of a real cluster may show their previous values.
 #[derive(Clone, Default, Debug)]
 pub(super) struct LateCheckpoints {
     current: Checkpoints,
-    /// For each rewritten checkpoint, its value before the last write.
+    /// The high watermark that each rewritten checkpoint had before its last write.
     previous: Checkpoints,
 }
 
 impl LateCheckpoints {
-    /// Starts to watch for checkpoints that are rewritten.
+    /// Starts to watch for changes to the brokers' high watermark checkpoint files.
     pub fn since_now(world: &World) -> LateCheckpoints {
         LateCheckpoints { current: read(world), previous: Checkpoints::new() }
     }
@@ -42,8 +42,8 @@ impl LateCheckpoints {
             .extend(before.into_iter().filter(|(replica, offset)| current.get(replica) != Some(offset)));
     }
 
-    /// If a checkpointed high watermark differs from the recorded value only because the real file was read before it
-    /// was rewritten, returns a description of that race.
+    /// Checks whether a checkpointed high watermark differs from the real cluster's only because the real file was read
+    /// just before the follower rewrote it. If so, returns a description of that race.
     pub fn explain(&self, player: &Player<'_>, about: &About, recorded: &str) -> Option<String> {
         let About::HighWatermark(of, broker) = *about else { return None };
         let config =
@@ -54,7 +54,8 @@ impl LateCheckpoints {
             self.previous.get(&(of, broker)).is_some_and(|offset| offset.to_string() == recorded);
         (may_be_late && is_follower && is_previous).then(|| {
             format!(
-                "state read before follower broker-{broker} had checkpointed the last high watermark of {of}"
+                "the cluster state is read before follower broker-{broker} checkpoints the latest \
+                     high watermark of {of}"
             )
         })
     }

@@ -17,7 +17,8 @@ use std::collections::BTreeMap;
 
 /// The network latency. The recorded clusters ran on the loopback interface.
 const LATENCY: Micros = Micros(100);
-/// The network latency in KRaft clusters. It is higher because nodes retry without backoff to find the quorum leader.
+/// The simulated network latency for KRaft clusters. It is higher than for ZooKeeper clusters, because nodes retry
+/// without backoff while they look for the quorum leader.
 const LATENCY_OF_QUORUM: Micros = Micros(1000);
 
 /// Returns the network latency with which a recording of a real cluster is replayed.
@@ -36,13 +37,14 @@ const BROKERS_OF_QUORUM_START: Time = Time(3_000_000);
 const OTHERS_START: Time = Time(2_000_000);
 const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
-/// Returns the node name of the unnamed producer with these settings.
+/// Returns the name of the simulated node that runs a producer with these settings, for a producer that has no name of
+/// its own.
 pub(super) fn producer_name(settings: &[(String, String)]) -> String {
     let settings: Vec<String> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
     format!("producer {}", settings.join(" "))
 }
 
-/// Returns the node name of a named producer.
+/// Returns the name of the simulated node that runs the producer called `name`.
 pub(super) fn named_producer(name: &str, settings: &[(String, String)]) -> String {
     format!("{name}, {}", producer_name(settings))
 }
@@ -58,9 +60,9 @@ pub(super) fn operator_name(broker: i32) -> String {
     format!("operator at broker-{broker}")
 }
 
-/// Describes the simulated world: ZooKeeper or controllers, brokers, an operator, a consumer that reads whole
-/// partitions, one producer per set of settings, and group members. With ZooKeeper, broker `first` starts before the
-/// others. Also returns the node ids of the operator and the consumer.
+/// Returns the specification of the simulated cluster: ZooKeeper or controllers, brokers, an admin client, a consumer
+/// that reads whole partitions, one producer per set of settings, and group members. With ZooKeeper, broker `first`
+/// starts before the others. Also returns the node ids of the admin client and the consumer.
 pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, NodeId) {
     const CHECKED: &str = "settings of a recording are checked when it is read";
     let (brokers, clients) = (&recording.era, &recording.client_era);

@@ -1,13 +1,12 @@
 //! Compares a recording of a real Kafka cluster with the behaviour of the simulated cluster.
 //!
-//! 1. Each step is first played with default timing. If the result differs from the recording, the step's other race
-//!    outcomes are tried one by one until everything is equal. If none matches, the search backtracks, because an
-//!    earlier step may have had a different outcome that looked the same.
-//! 2. The cause of a mismatch may lie in an earlier step and be invisible there. Once no race outcome has matched a
-//!    step, it is therefore played only with default timing after backtracking. The second half of the search tries
-//!    everything.
-//! 3. The search has a budget of steps and a budget of work. If either runs out, it reports the closest attempt at the
-//!    furthest step reached. Work is counted in events and observations, so it is the same on every machine.
+//! 1. Each recorded step is first replayed with default timing. If the result differs from the recording, other
+//!    timings are tried one by one until everything is equal. If none matches, the search backtracks, because a race
+//!    in an earlier step may have had a different outcome that looked the same.
+//! 2. If no timing matches a step, the cause probably lies in an earlier step. After backtracking, the unmatched step
+//!    is therefore replayed only with default timing. The second half of the search tries all timings again.
+//! 3. The search is limited in the number of replayed steps and in its work (simulated events and state reads, which
+//!    are the same on every machine). At either limit, it reports the closest attempt at the furthest step reached.
 
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
@@ -25,10 +24,11 @@ use kafka::ids::TopicPartition;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-/// The maximum number of step attempts (a step replayed with one timing variation) for one recording of a real cluster.
+/// How many times in total the steps of a real cluster's recording may be replayed while searching for timings that
+/// match the recording.
 pub const BUDGET: u32 = 1500;
-/// The maximum number of step attempts (a step replayed with one timing variation) for a recording of a real KRaft
-/// cluster, which has more processes but fewer races.
+/// How many times in total the steps of a real KRaft cluster's recording may be replayed while searching for timings
+/// that match the recording. A KRaft cluster has more processes than a ZooKeeper cluster, but fewer races.
 pub const BUDGET_OF_QUORUM: u32 = 300;
 /// The limit on the work of searching for timings that match one recording of a real cluster. Work is the number of
 /// simulated events, plus the state values read while waiting for the cluster to become stable. This much takes a few
@@ -40,7 +40,8 @@ const WORK: u64 = 3_000_000;
 pub struct Comparison {
     /// The number of state values that are equal in the real and the simulated cluster.
     pub equal: usize,
-    /// The race outcomes that had to be forced to match the real cluster: the step number (from 1) and a description.
+    /// The timing changes, such as a slow link, that the simulated cluster needed to match the real one. Each has the
+    /// step number (from 1) and a description.
     pub forced: Vec<(usize, String)>,
     /// The step in which the simulated cluster could not be made to match the real one, if any.
     pub difference: Option<Difference>,
@@ -51,7 +52,7 @@ pub struct Comparison {
 /// A step in which the simulated cluster differs from the recorded real cluster.
 #[derive(Clone, Debug)]
 pub struct Difference {
-    /// The step number, from 1. The final shutdown of all brokers counts as one more step.
+    /// The number of the recorded step that differs, from 1. The final shutdown of all brokers counts as one more step.
     pub step: usize,
     /// The description of the step in the recording file.
     pub words: String,
@@ -73,7 +74,7 @@ pub fn compare(recording: &Recording) -> Comparison {
 /// # Panics
 /// If `budget` is 0.
 pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
-    assert!(budget > 0, "the budget must allow at least one step");
+    assert!(budget > 0, "the comparison budget must allow at least one step to be replayed");
     let needs = missing::part(recording).map(str::to_owned);
     if needs.is_some() {
         return Comparison { equal: 0, forced: Vec::new(), difference: None, needs };
@@ -107,7 +108,8 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
             }
             deepest = search.deepest;
         }
-        let ((equal, forced), difference) = deepest.expect("a failed search has recorded a difference");
+        let ((equal, forced), difference) =
+            deepest.expect("a failed search for matching timings has stored the step that differs");
         Comparison { equal, forced, difference: Some(difference), needs: None }
     })
 }
@@ -174,17 +176,18 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
 struct Search<'a> {
     recording: &'a Recording,
     budget: u32,
-    /// The remaining work budget for trying race outcomes.
+    /// The remaining number of simulated events and state reads that the search for matching timings may use.
     work: u64,
-    /// The furthest step that did not match the real cluster: the number of equal state values and the forced race
-    /// outcomes before that step, and how the step differs.
+    /// The furthest step at which the simulated cluster differed from the real one. Holds what matched before that step
+    /// (see [`Found`]) and the differences in the step.
     deepest: Option<(Found, Difference)>,
     /// The steps for which no timing variation matched the real cluster. After backtracking they are replayed only with
     /// default timing. `None` disables this shortcut.
     unmatched_steps: Option<BTreeSet<usize>>,
 }
 
-/// The number of state values that equal the real cluster's, and the forced race outcomes with the last step first.
+/// The result of replaying steps that match the real cluster: the number of equal state values, and the timing changes
+/// that were needed, latest step first.
 type Found = (usize, Vec<(usize, String)>);
 
 impl<'a> Search<'a> {
@@ -210,8 +213,8 @@ impl<'a> Search<'a> {
         }
         let mut was_equal = false;
         for race in races {
-            // The first attempt at each step runs even if the work limit is reached, so that a long recording is still
-            // replayed to its end.
+            // Replay each step at least once, even if the search for matching timings has reached its work limit. A
+            // long recording is then still replayed to its end.
             let is_new = self.deepest.as_ref().is_none_or(|(_, deepest)| deepest.step <= index);
             if self.budget == 0 || self.work == 0 && !is_new {
                 return None;
@@ -225,7 +228,9 @@ impl<'a> Search<'a> {
                     player.stop(&race);
                     difference(last, &player.facts())
                 }
-                (None, None) => unreachable!("the function returned earlier if there is no step to play"),
+                (None, None) => {
+                    unreachable!("the function has already returned if there is no recorded step to replay")
+                }
             };
             let looks = player.world.now().since(began).0 / LOOK.0;
             let work = player.world.events() - events + looks * (equal + differs.len()) as u64;
@@ -262,8 +267,8 @@ impl<'a> Search<'a> {
         None
     }
 
-    /// Keeps this mismatch as the one to report, if it is in a later step than the mismatch kept so far, or in the same
-    /// step with fewer differing values.
+    /// Stores this difference from the real cluster as the one to report, if it is a better match than the stored one.
+    /// A better match is in a later step, or in the same step with fewer differing values.
     fn note(&mut self, index: usize, equal: usize, trail: &[(usize, String)], differs: Vec<Differs>) {
         let is_worse = |deepest: &Difference| match deepest.step.cmp(&(index + 1)) {
             Ordering::Equal => deepest.facts.len() <= differs.len(),
@@ -346,7 +351,8 @@ fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
     (equal, differs)
 }
 
-/// Returns whether this state value belongs to a section that the recording of the real cluster lists completely.
+/// Returns whether a simulated state value must also appear in the recording of the real cluster. That is the case if
+/// the recording lists all values of its kind, such as all logs of a topic.
 fn must_be_seen(about: &About, whole: &[Whole]) -> bool {
     let topic = |of: &TopicPartition| of.topic;
     let all = |kind| whole.contains(&Whole::All(kind));

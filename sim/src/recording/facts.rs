@@ -32,7 +32,7 @@ pub enum About {
     Epochs(TopicPartition, i32),
     /// A replica's line in `replication-offset-checkpoint`.
     HighWatermark(TopicPartition, i32),
-    /// The result of the operation that has this index in the recorded step.
+    /// The result of one of the operations in a recorded step, identified by its index.
     Told(usize),
     /// A partition as the Metadata response of one broker describes it.
     MetadataOf(TopicPartition, i32),
@@ -44,7 +44,8 @@ pub enum About {
     Registration(i32),
     /// The state of a partition after replaying the metadata log.
     Agreed(TopicPartition),
-    /// The records that a step has appended to the metadata log about one partition, topic or broker.
+    /// The records about one partition, topic or broker that were appended to the metadata log during one recorded
+    /// step.
     Appended(String),
     /// The leader of a partition.
     Leader(TopicPartition),
@@ -56,9 +57,9 @@ pub enum About {
     AbortedIndex(TopicPartition),
     /// The `.txnindex` files of a partition's followers that differ from the leader's.
     OtherIndexes(TopicPartition),
-    /// What a step has appended to `__transaction_state`.
+    /// The records that were appended to `__transaction_state` during one recorded step.
     TransactionState,
-    /// What a step has appended to `__consumer_offsets`.
+    /// The records that were appended to `__consumer_offsets` during one recorded step.
     ConsumerOffsets,
     /// The records that a consumer with this isolation level receives from a partition.
     Reader(String, TopicPartition),
@@ -138,7 +139,7 @@ pub(super) fn with_error(metadata: String, code: Option<i64>) -> String {
     }
 }
 
-/// Removes what [`with_error`] has appended.
+/// Removes the error code that [`with_error`] has appended to a partition's formatted metadata.
 pub(super) fn without_error(metadata: &str) -> &str {
     metadata.split_once(ERROR).map_or(metadata, |(before, _)| before)
 }

@@ -82,9 +82,9 @@ pub struct Coordinators {
 /// One step in the recording of a real cluster: some operations, and the state observed afterwards.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// The description of the step.
+    /// The description of the step, as written in the recording file.
     pub words: String,
-    /// The operations of the step.
+    /// The operations that were performed on the real cluster in this step.
     pub operations: Vec<Done>,
     /// The state of the real cluster once it stopped changing. `None` if the recording script did not read it.
     pub then: Option<Seen>,
@@ -107,7 +107,10 @@ impl Recording {
     /// If the text is not a valid recording. The error reports the first problem.
     pub fn parse(source: Arc<Source>) -> Result<Recording, Problem> {
         if source.text.trim().is_empty() {
-            return Err(Problem::new(format!("{} is empty; expected a recording", source.name)));
+            return Err(Problem::new(format!(
+                "{} is empty; expected a recording of a real cluster",
+                source.name
+            )));
         }
         let value: Value = serde_json::from_str(&source.text).map_err(|error| not_json(&source, &error))?;
         let positions = Arc::new(Positions::of(&source.text));
@@ -144,7 +147,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     let ids = at.need("brokers")?;
     let brokers = ids.ids()?;
     if brokers.is_empty() || has_duplicates(&brokers) {
-        return Err(ids.bad("expected a non-empty list of broker ids, each once"));
+        return Err(ids.bad("expected a non-empty list of broker ids without duplicates"));
     }
     let controllers = controllers(at, &era)?;
     let settings = at.get("settings").map_or(Ok(Vec::new()), |settings| settings.settings())?;
@@ -250,7 +253,7 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
         }
     };
     if controllers.is_empty() || has_duplicates(&controllers) {
-        return Err(ids.bad("expected a non-empty list of controller ids, each once"));
+        return Err(ids.bad("expected a non-empty list of controller ids without duplicates"));
     }
     Ok(controllers)
 }
@@ -288,7 +291,7 @@ fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
             fenced.push(id);
         } else if is("inControlledShutdown")? {
             return Err(registration.bad(format!(
-                "broker {id} is in a controlled shutdown: expected a recording that starts before or after it"
+                "broker {id} is in a controlled shutdown: the recording must start before or after that shutdown"
             )));
         }
     }
@@ -311,7 +314,7 @@ fn coordinators(at: &At<'_>, brokers: &[i32]) -> Result<Option<Coordinators>, Fo
     Ok(Some(Coordinators { transactions, groups }))
 }
 
-/// Converts a configuration error into a problem located at the setting.
+/// Converts a configuration error into an error that points to the setting in the recording file.
 pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
     let name = &error.name;
     let what = match &error.problem {

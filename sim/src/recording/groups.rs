@@ -75,7 +75,8 @@ impl Player<'_> {
     }
 }
 
-/// Formats a recorded group description: state, coordinator, assignments and committed offsets.
+/// Formats a consumer group as it was described on the real cluster: state, coordinator, assignments and committed
+/// offsets.
 pub(super) fn recorded(of: &At<'_>, beside: &At<'_>) -> Result<String, Found> {
     if let Some(error) = of.get("error") {
         return Ok(error.text()?.to_owned());

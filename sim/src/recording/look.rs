@@ -108,8 +108,8 @@ fn partition_metadata(told: &PartitionMetadata) -> String {
     facts::with_error(text, told.error.map(|error| i64::from(error.code())))
 }
 
-/// Returns whether a simulated state value matches the real cluster's. For Metadata it is enough that one broker's
-/// response matches, and the error code is ignored if none was recorded.
+/// Returns whether a simulated state value matches the real cluster's. A partition's metadata matches if the Metadata
+/// response of any one simulated broker does. Its error code is compared only if the recording has one.
 pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     if recorded == ours {
         return true;

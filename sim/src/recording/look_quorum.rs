@@ -26,8 +26,8 @@ pub(super) struct ActivitySnapshot {
 }
 
 impl ActivitySnapshot {
-    /// Returns whether two snapshots differ in anything but the high watermarks of replicas, which a script that
-    /// records a real cluster cannot observe.
+    /// Returns whether two snapshots of the cluster differ in anything but the high watermarks of replicas. Those are
+    /// ignored because they cannot be observed while a real cluster is recorded.
     pub(super) fn differs_visibly(&self, other: &ActivitySnapshot) -> bool {
         let log_ends = |activity_snapshot: &ActivitySnapshot| {
             activity_snapshot.replicas.iter().map(|(end, _)| *end).collect::<Vec<_>>()

@@ -17,7 +17,7 @@ use kafka::messages::schema::{Malformed, Reader};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::{TransactionLogValue, read_key};
 
-/// The end offsets of `__transaction_state` and `__consumer_offsets` at the previous observation.
+/// The end offsets that `__transaction_state` and `__consumer_offsets` had when the cluster state was last read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Ends {
     state: i64,
@@ -45,7 +45,8 @@ pub(super) fn ends(world: &World) -> Ends {
     Ends { state: end(state_partition()), offsets: end(offsets_partition()) }
 }
 
-/// Collects the logs, and the records appended to the internal topics since `since`. Leaves `readers` empty.
+/// Reads the simulated cluster's partition logs, and the records appended to the internal topics after the offsets
+/// `since`. The `readers` field (what consumers receive) is left empty.
 pub(super) fn shown(world: &World, since: Ends) -> Shown {
     let states = leaders_log(world, state_partition());
     let states = states.iter().filter(|batch| batch.header.last_offset().0 >= since.state);

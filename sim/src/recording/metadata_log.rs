@@ -40,8 +40,8 @@ impl Appended {
         let subject = if let Some(partition) = text("partition") {
             partition.to_owned()
         } else if let Some(broker) = number("brokerId") {
-            // A broker reports its log directories at an unpredictable time, so these records are compared separately
-            // from its other records.
+            // Compare a broker's log directory changes separately from its other metadata records, because the broker
+            // reports its log directories at an unpredictable time.
             match fields.contains_key("cordonedLogDirs") && kind == "BrokerRegistrationChange" {
                 true => format!("the directories of broker-{broker}"),
                 false => format!("broker-{broker}"),

@@ -3,8 +3,8 @@
 use super::file::Recording;
 use super::operation::Operation;
 
-/// Returns the first Kafka feature that the recorded cluster used and the simulator lacks, as a phrase that follows
-/// "needs".
+/// Returns a description of the first Kafka feature that the recorded real cluster used and the simulator lacks. The
+/// description is printed after the word "needs".
 pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     let joins = |(name, value): &(String, String)| {
         name == "controller.quorum.auto.join.enable" && value.trim().eq_ignore_ascii_case("true")

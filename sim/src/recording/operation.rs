@@ -23,15 +23,16 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Done {
     /// The operation that was performed.
     pub operation: Operation,
-    /// The result that the caller received, if it was recorded.
+    /// The result that the operation returned on the real cluster, if it was recorded.
     pub told: Option<String>,
-    /// How long the caller waited for a single result. The next operation started after that time.
+    /// How long the operation took to return its result on the real cluster. The next operation started after that
+    /// time.
     pub took: Micros,
     /// The JSON path of the operation in the file.
     pub path: Path,
 }
 
-/// An operation on a recorded cluster.
+/// An operation that was performed on a real cluster while it was recorded, such as killing a broker.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Operation {
     /// A topic is created.
@@ -53,7 +54,8 @@ pub enum Operation {
         settings: Vec<(String, String)>,
         /// The values of the records.
         values: Vec<String>,
-        /// Whether a new producer was created for this operation, if the recording of the real cluster says so.
+        /// Whether the real cluster's records were sent by a newly created producer (`true`) or a reused one (`false`).
+        /// `None` if the recording does not say.
         fresh: Option<bool>,
     },
     /// These nodes are killed with SIGKILL.
@@ -64,7 +66,7 @@ pub enum Operation {
     Restart {
         /// The ids of the nodes to restart.
         brokers: Vec<i32>,
-        /// Whether the restart happens without waiting for the old session to expire.
+        /// Whether the broker restarts without waiting for its old session to expire.
         at_once: bool,
     },
     /// These nodes are paused with SIGSTOP.
@@ -112,7 +114,7 @@ pub enum Operation {
     },
     /// A consumer leaves its group.
     Leave(String),
-    /// The most recently joined group is described: its members and their assignments.
+    /// The consumer group that was joined most recently is described: its members and their assignments.
     DescribeGroup(String),
     /// An operation of a transactional producer, or on transaction markers.
     Transaction(TransactionOperation),
@@ -179,16 +181,18 @@ pub(super) struct Reader<'a> {
     pub client_era: &'a Era,
     pub brokers: &'a [i32],
     pub controllers: &'a [i32],
-    /// The most recently joined group. `describe_group` refers to it, since that operation names no group.
+    /// The consumer group of the latest `join` operation. A `describe_group` operation names no group, and uses this
+    /// one.
     pub group: RefCell<String>,
     /// The names of the producers created so far.
     pub producers: RefCell<BTreeSet<String>>,
-    /// The results of producer calls that the recording script did not wait for. They are compared in the next step.
+    /// The results of producer calls that were started on the real cluster without waiting for them. They are compared
+    /// with the simulated results in the next step.
     pub late: RefCell<Vec<Done>>,
 }
 
 impl Reader<'_> {
-    /// Reads an operation.
+    /// Parses one operation from a recording file.
     pub fn operation(&self, at: &At<'_>) -> Result<Done, Found> {
         let entries = at.entries()?;
         let all = || VERBS.iter().chain(operation_transactions::VERBS);
@@ -196,7 +200,7 @@ impl Reader<'_> {
         let Some((verb, beside)) = verb else {
             let names: Vec<&str> = all().map(|(verb, _)| *verb).collect();
             let Some((key, _)) = entries.first() else {
-                return Err(at.bad("an operation must have a verb, such as `kill`"));
+                return Err(at.bad("an operation must have a key that names it, such as `kill`"));
             };
             let problem = Problem::new(format!("there is no operation `{key}`")).label("unknown");
             return Err((at.path.name(key), problem.near_or_list(key, names)));
@@ -226,7 +230,8 @@ impl Reader<'_> {
             "kill" => Operation::Kill(self.known(of)?),
             "shutdown" => match at.get("exit").map(|code| code.integer()).transpose()? {
                 None | Some(0 | SIGTERM) => Operation::Shutdown(self.known(of)?),
-                // Any other exit code means that the process did not shut down in time and was killed.
+                // An exit code other than that of SIGTERM means that the process did not shut down in time and was
+                // killed.
                 Some(_) => Operation::Kill(self.known(of)?),
             },
             "pause" => Operation::Pause(self.known(of)?),
@@ -285,8 +290,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Checks that replicas are on existing brokers. Applies only with ZooKeeper, where the tool places replicas
-    /// itself.
+    /// Checks that a replica assignment names only existing brokers. The check applies only to ZooKeeper clusters,
+    /// where the admin tool places replicas itself.
     pub(super) fn all_known(&self, brokers: &[i32], at: &At<'_>) -> Result<(), Found> {
         match brokers.iter().find(|id| !self.brokers.contains(id) && self.controllers.is_empty()) {
             Some(id) => Err(at.bad(format!("there is no broker {id} in this recording"))),
@@ -294,14 +299,14 @@ impl Reader<'_> {
         }
     }
 
-    /// Parses a `produce` operation. Producer options may be nested with the records or be sibling keys.
+    /// Parses a `produce` operation. The producer's settings may be inside the `produce` JSON object or next to it.
     fn produce(&self, of: &At<'_>, beside: &At<'_>) -> Result<Operation, Found> {
         const NO_SETTINGS: &[&str] = &["to", "values", "told", "fresh", "after_ms", "note"];
         let to = of.need("to")?.partition()?;
         let values = of.need("values")?.texts()?;
         let fresh = of.get("fresh").or_else(|| beside.get("fresh")).map(|yes| yes.yes_or_no()).transpose()?;
-        // Recordings of real KRaft clusters mark every newly created producer, so a producer without the mark is a
-        // reused one.
+        // A recording of a real KRaft cluster always says when a new producer was created. If it does not say so, an
+        // existing producer was reused.
         let fresh = fresh.or_else(|| (!self.controllers.is_empty()).then_some(false));
         let mut settings = Vec::new();
         for (name, value) in of.entries()? {

@@ -19,7 +19,10 @@ impl Reader<'_> {
                 let mut lists = Vec::new();
                 for one in assignment.list()? {
                     lists.push(one.ids()?);
-                    self.all_known(lists.last().expect("a list was just pushed"), &one)?;
+                    self.all_known(
+                        lists.last().expect("a replica list was just added to the assignment"),
+                        &one,
+                    )?;
                 }
                 Ok(lists)
             }
@@ -61,7 +64,8 @@ impl Reader<'_> {
         Ok(Operation::Set(topic, settings))
     }
 
-    /// Parses `reassign`: `{"t-0": [2, 3]}`, or a partition with a nested or sibling `to` or `replicas`. Null cancels.
+    /// Parses a `reassign` operation. Its JSON is either a map such as `{"t-0": [2, 3]}`, or one partition with its
+    /// target replicas under `to` or `replicas`. A null target cancels the reassignment.
     pub(super) fn reassign(&self, of: &At<'_>, beside: &At<'_>) -> Result<Operation, Found> {
         let mut targets = BTreeMap::new();
         let mut add = |partition: TopicPartition, to: &At<'_>| {

@@ -9,7 +9,8 @@ use kafka::config::ProducerConfig;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// An operation of a named producer, or on the WriteTxnMarkers requests of coordinators.
+/// An operation recorded on a real cluster that runs transactions: a call to a producer, or holding back or releasing
+/// the WriteTxnMarkers requests of coordinators.
 #[derive(Clone, PartialEq, Debug)]
 pub enum TransactionOperation {
     /// A new producer is created. Later operations refer to it by name.
@@ -32,9 +33,9 @@ pub enum TransactionOperation {
         /// The next offsets to read.
         offsets: Vec<(TopicPartition, i64)>,
     },
-    /// The operation is started without waiting for its result.
+    /// A producer call is started without waiting for its result.
     NotAwaited(Box<TransactionOperation>),
-    /// The result of the named producer's earlier calls that were not awaited.
+    /// Collects the results of this producer's earlier calls that were started without waiting for them.
     Answer(String),
     /// WriteTxnMarkers requests to these brokers are held back.
     HoldMarkers(Vec<i32>),
@@ -121,7 +122,7 @@ impl Reader<'_> {
             }
             "hold_markers" => TransactionOperation::HoldMarkers(self.known(of)?),
             "release_markers" => TransactionOperation::ReleaseMarkers(self.known(of)?),
-            other => unreachable!("the verb {other} is in VERBS but has no parser"),
+            other => unreachable!("the operation `{other}` is listed in VERBS but has no parser"),
         };
         let is_late = at.get("not_awaited").map_or(Ok(false), |yes| yes.yes_or_no())?;
         Ok(if is_late { TransactionOperation::NotAwaited(Box::new(operation)) } else { operation })
@@ -137,7 +138,8 @@ impl Reader<'_> {
         Err((path, problem.near_or_list(name, known.iter().map(String::as_str))))
     }
 
-    /// Moves the result of an operation that was not awaited to the next step, during which it arrived.
+    /// Defers the result of a producer call that was started without waiting. The result arrived during the next
+    /// recorded step, so it is compared there.
     pub(super) fn defer_result(&self, done: &mut Done) {
         let Operation::Transaction(asked @ TransactionOperation::NotAwaited(_)) = &done.operation else {
             return;

@@ -32,7 +32,7 @@ pub(super) const QUIET: Micros = Micros::from_millis(1000);
 pub(super) const LOOK: Micros = Micros::from_millis(100);
 /// The minimum wait after a fault, an election or a settings change before the cluster counts as stable.
 const DELAYED_EFFECTS_WAIT: Micros = Micros::from_millis(10_000);
-/// The timeout of every wait during a replay.
+/// The maximum virtual time that the replay of a recording waits for anything, such as an operation's result.
 pub(super) const PATIENCE: Micros = Micros::from_millis(300_000);
 /// A simulated cluster on which a recording of a real cluster is replayed.
 #[derive(Clone)]
@@ -43,12 +43,12 @@ pub(super) struct Player<'a> {
     pub(super) reader: NodeId,
     pub(super) sends: u64,
     pub(super) refused: Option<OperatorError>,
-    /// The end of the metadata log when the current step started.
+    /// The end offset of the metadata log when the replay of the current step started.
     pub(super) since: Offset,
     /// The state that is kept between steps while replaying transactions recorded on a real cluster.
     pub(super) watched: TransactionReplayState,
-    /// The high watermark checkpoints that may have been read on the real cluster before they were rewritten, after the
-    /// last step.
+    /// The high watermark checkpoints that were rewritten at the end of the latest step. The recording of the real
+    /// cluster may show their previous values.
     pub(super) checkpoints: LateCheckpoints,
 }
 
@@ -94,7 +94,7 @@ impl<'a> Player<'a> {
         self.recording.brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect()
     }
 
-    /// Plays a step and waits until the cluster is stable. Returns the results of the step's operations.
+    /// Replays a recorded step and waits until the cluster is stable. Returns the results of the step's operations.
     pub fn step(&mut self, step: &Step, race: &Race) -> Facts {
         if self.recording.coordinators.is_some() {
             return self.step_of_transactions(step, race);
@@ -342,7 +342,7 @@ fn waits(operation: &Operation) -> bool {
     !matches!(operation, Operation::Kill(_) | Operation::Pause(_) | Operation::Produce { .. })
 }
 
-/// Converts an admin operation into an operator command.
+/// Converts a recorded admin operation into a command for the simulated admin client.
 fn command(operation: &Operation) -> Command {
     match operation {
         Operation::CreateTopic { topic, assignment, settings } => {

@@ -14,8 +14,9 @@ use kafka::time::Micros;
 use std::sync::Arc;
 
 impl Player<'_> {
-    /// Returns the producer with these settings, either as a new process or reused from an earlier step.
-    /// `refresh_is_due` moves the timer of its periodic metadata refresh to the end of its period.
+    /// Returns the node of the producer with these settings. The producer is either restarted, or reused from an
+    /// earlier step. If `refresh_is_due` is true, a reused producer's periodic metadata refresh becomes due
+    /// immediately.
     pub(super) fn producer(
         &mut self,
         settings: &[(String, String)],

@@ -55,7 +55,7 @@ impl<'a> Player<'a> {
             })
         };
         let found = (0..ELECTIONS).find_map(of_seed);
-        found.expect("the recorded controller must win one of 100 elections")
+        found.expect("the real cluster's active controller must win one of 100 simulated elections")
     }
 
     fn elect(recording: &'a Recording, first: i32, seed: u64) -> Player<'a> {
@@ -94,7 +94,7 @@ impl<'a> Player<'a> {
         self.make_coordinators();
     }
 
-    /// Switches to an operator node that bootstraps from a running broker.
+    /// Selects a simulated admin client whose bootstrap broker is running, for the following admin operations.
     pub(super) fn choose_operator(&mut self) {
         let answers = |id: &&i32| self.world.nodes.slot(self.broker(**id)).status == Status::Up;
         let asked = self.recording.brokers.iter().find(answers).copied();
@@ -157,7 +157,7 @@ impl<'a> Player<'a> {
         told
     }
 
-    /// Runs until the cluster has stopped changing, and at least until `not_before`.
+    /// Runs the simulated cluster until its state has stopped changing, and at least until the time `not_before`.
     fn settle_quorum(&mut self, not_before: Time, expects: bool) {
         let expectation = self.world.now() + EXPECTATION;
         let until = (self.world.now() + PATIENCE).max(not_before);

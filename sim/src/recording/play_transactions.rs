@@ -41,9 +41,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const ISOLATION_LEVELS: [&str; 2] = ["read_uncommitted", "read_committed"];
 /// The maximum wait until exactly the running brokers are registered.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// The extra delay with which the state of the real cluster may have been read when it was recorded.
+/// How much longer the replay waits before it reads the cluster state, in case the real cluster's state was read late.
 const LATER: Micros = Micros::from_millis(5000);
-/// A consumer that has received nothing for this long has read all records.
+/// The replay assumes that a consumer has read all records once it has received nothing for this long.
 const READING: Micros = Micros::from_millis(2000);
 
 /// The first version of OffsetFetch with which a consumer requires stable offsets (KIP-447).
@@ -66,14 +66,15 @@ pub(super) struct TransactionReplayState {
     producers: BTreeMap<String, NodeId>,
     /// The network fault rules that hold back WriteTxnMarkers requests, each with its destination broker.
     held: Vec<(i32, MessageRuleId)>,
-    /// The pending calls, each with its result once that has arrived.
+    /// The pending producer calls, each with its result once that has arrived.
     open: BTreeMap<Asked, Option<String>>,
-    /// The calls that were not awaited and whose results are not yet reported, by producer name.
+    /// The producer calls that were started without waiting and whose results are not yet reported, by producer name.
     late: BTreeMap<String, Vec<Asked>>,
 }
 
-/// Returns the brokers that may have been the ZooKeeper-based controller at the start, most likely first. Only
-/// recordings of transactions omit the controller. For those, brokers that are later stopped are tried last.
+/// Returns the brokers that may have been the first controller of the real ZooKeeper cluster, most likely first. Most
+/// recordings name the controller, but recordings of transactions do not. In that case all brokers are candidates, and
+/// those that are stopped later come last.
 pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     let shown = recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::Controller));
     let shown = shown.and_then(|id| id.parse().ok()).filter(|id| recording.brokers.contains(id));
@@ -151,7 +152,8 @@ impl Player<'_> {
         told
     }
 
-    /// Runs until exactly the running brokers are registered and nothing has changed for `quiet`.
+    /// Runs the simulated cluster until the registered brokers are exactly the running ones, and the cluster state has
+    /// not changed for the duration `quiet`.
     fn wait_until_stable(&mut self, quiet: Micros) {
         let is_known = |player: &Player<'_>| {
             let look = Look(&player.world);
@@ -269,7 +271,7 @@ impl Player<'_> {
         }
     }
 
-    /// Starts all calls of an operation without waiting for their results.
+    /// Starts all producer calls of a recorded operation without waiting for their results.
     fn ask_all(&mut self, operation: &TransactionOperation) -> Vec<Asked> {
         let (by, command) = match operation {
             TransactionOperation::Send(by, records) => {
@@ -308,12 +310,17 @@ impl Player<'_> {
         Asked::Send(send)
     }
 
-    /// Waits for the result of a call.
+    /// Waits for the result of a producer call.
     fn answer(&mut self, asked: Asked) -> String {
         let until = self.world.now() + PATIENCE;
         loop {
             if let Some(Some(_)) = self.watched.open.get(&asked) {
-                return self.watched.open.remove(&asked).flatten().expect("the result was just found");
+                return self
+                    .watched
+                    .open
+                    .remove(&asked)
+                    .flatten()
+                    .expect("the producer call's result was just found");
             }
             if self.world.step(until).is_none() {
                 return format!("{NOTHING} within {} s", PATIENCE.0 / 1_000_000);
@@ -322,7 +329,7 @@ impl Player<'_> {
         }
     }
 
-    /// Stores the call results that the last event delivered.
+    /// Stores the results of producer calls that completed in the latest simulated event.
     pub(super) fn collect_results(&mut self) {
         if self.watched.open.is_empty() {
             return;
@@ -364,7 +371,8 @@ fn read(world: &World) -> BTreeMap<(String, TopicPartition), ReaderShown> {
     let mut world = world.clone();
     let partitions = look_transactions::partitions(&world);
     let readers = ISOLATION_LEVELS.map(|isolation| {
-        let node = world.nodes.find(&reader_name(isolation)).expect("every reader has a node");
+        let node =
+            world.nodes.find(&reader_name(isolation)).expect("every isolation level has a consumer node");
         (node, isolation)
     });
     let mut found: BTreeMap<(String, TopicPartition), ReaderShown> = BTreeMap::new();

@@ -16,7 +16,8 @@ use std::fmt;
 pub(super) struct Race {
     /// The delay before the step starts.
     pub later: Micros,
-    /// The delay before the step starts in KRaft and transaction recordings. It shifts the phase of periodic timers.
+    /// The delay before a step of a KRaft or transaction recording is replayed. It changes when the step happens
+    /// relative to periodic timers such as heartbeats.
     pub phase: Micros,
     /// The node or links that are slowed down during the step.
     pub slow: Option<Slow>,
@@ -24,15 +25,15 @@ pub(super) struct Race {
     pub read_time: ReadTime,
     /// Whether the producer of an earlier step is reused, with its cached metadata.
     pub same_client: bool,
-    /// Whether the periodic metadata refresh of the reused producer is due when it sends.
+    /// Whether a producer that is reused from an earlier step is due for its periodic metadata refresh when it sends.
     pub refresh_is_due: bool,
     /// How long a restarted process takes to start.
     pub startup: Micros,
     /// The pauses between the operations of the step.
     pub pace: Pace,
-    /// The start order of brokers that are restarted together. If empty, they start at once.
+    /// The start order of brokers that are restarted together. If empty, they all start at the same time.
     pub start_order: Vec<i32>,
-    /// The order in which brokers are stopped at the end. If empty, they stop at once.
+    /// The order in which brokers are stopped at the end of the recording. If empty, they all stop at the same time.
     pub stop_order: Vec<i32>,
     /// A new seed for random choices: quorum election timeouts, or the replica placement of a new topic.
     pub draw: Option<(u64, Drawn)>,
@@ -41,19 +42,20 @@ pub(super) struct Race {
 /// The pauses between the operations of a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Pace {
-    /// The pauses that the scripts which record real clusters usually make between operations.
+    /// The replay pauses after the same operations as the scripts that record real clusters usually do.
     #[default]
     Usual,
     /// After a fault, the next operation starts as soon as the controllers have noticed which brokers are running.
     Known,
-    /// No pause where the scripts that record real clusters usually wait, and a pause where they usually do not.
+    /// The opposite of the default pauses: the replay pauses only after those operations after which the scripts that
+    /// record real clusters usually do not.
     Other,
 }
 
-/// The random choice that a new seed is meant to change.
+/// The random choice in the simulated cluster that is repeated with another seed, to get the real cluster's outcome.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Drawn {
-    /// The outcome of quorum elections, with the recorded winner if there was one.
+    /// The outcome of KRaft quorum elections. Holds the controller that won on the real cluster, if any.
     Election(Option<i32>),
     /// The broker at which the replica placement of a new topic starts.
     Placement,
@@ -62,17 +64,17 @@ pub(super) enum Drawn {
 /// When the script that recorded a real cluster read its state after a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum ReadTime {
-    /// The state was read after all delayed effects of the step had had time to happen.
+    /// The cluster state was read after all delayed effects of the step, such as session expiry, had had time to
+    /// happen.
     #[default]
     Settled,
-    /// The state was read as soon as nothing had changed for a second.
+    /// The cluster state was read as soon as nothing had changed for a second.
     Soon,
-    /// The state was read a few seconds after the last event that the recording script saw.
+    /// The cluster state was read a few seconds after the last event that was observed on the real cluster.
     Later,
-    /// The state was read after the controller's next periodic scan for partitions without a leader.
+    /// The cluster state was read after the controller's next periodic scan for partitions without a leader.
     AfterScan,
-    /// The state was read immediately, because nothing that the recording script watches had changed for a second
-    /// already.
+    /// The cluster state was read immediately after the step, because no change had been observed for a second already.
     AtOnce,
 }
 
@@ -95,9 +97,10 @@ pub(super) enum Slow {
 pub(super) const SLOWER: Micros = Micros::from_millis(150);
 /// The factor by which the CPU of a slowed broker is slower.
 pub(super) const BUSIER: u32 = 2000;
-/// The number of start delays that are tried for a step, so that it starts at different phases of periodic timers.
+/// The number of different delays that are tried before a recorded step is replayed. Each delay changes when the step
+/// happens relative to periodic timers such as heartbeats.
 const PHASES: u64 = 8;
-/// The difference between two successive start delays that are tried for a step.
+/// The increment between the delays that are tried before a recorded step is replayed.
 pub(super) const PHASE: Micros = Micros::from_millis(270);
 
 impl Race {
@@ -107,7 +110,8 @@ impl Race {
 }
 
 impl Race {
-    /// Describes the forced timing variations. Returns `None` for the default timing.
+    /// Describes how this timing differs from the default, such as by a slow link. Returns `None` for the default
+    /// timing.
     pub fn in_words(&self) -> Option<String> {
         (!self.is_free()).then(|| self.to_string())
     }
@@ -117,7 +121,7 @@ impl fmt::Display for Race {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if self.later > Micros::ZERO {
-            parts.push(format!("the step starts {} ms later", self.later.0 / 1000));
+            parts.push(format!("the recorded step starts {} ms later", self.later.0 / 1000));
         }
         if self.phase > Micros::ZERO {
             let millis = self.phase.0 / 1000;
@@ -139,18 +143,20 @@ impl fmt::Display for Race {
         }
         match self.read_time {
             ReadTime::Settled => {}
-            ReadTime::Soon => parts.push("state read after one second without changes".to_owned()),
-            ReadTime::Later => parts.push("state read a few seconds later".to_owned()),
-            ReadTime::AfterScan => {
-                parts.push("state read after the next scan for unclean elections".to_owned())
+            ReadTime::Soon => {
+                parts.push("the cluster state is read after one second without changes".to_owned())
             }
-            ReadTime::AtOnce => parts.push("state read immediately".to_owned()),
+            ReadTime::Later => parts.push("the cluster state is read a few seconds later".to_owned()),
+            ReadTime::AfterScan => {
+                parts.push("the cluster state is read after the next scan for unclean elections".to_owned())
+            }
+            ReadTime::AtOnce => parts.push("the cluster state is read immediately".to_owned()),
         }
         if self.same_client {
             parts.push("the producer of an earlier step is reused".to_owned());
         }
         if self.refresh_is_due {
-            parts.push("its periodic metadata refresh is due while a broker is paused".to_owned());
+            parts.push("the producer's periodic metadata refresh is due while a broker is paused".to_owned());
         }
         if self.startup > Micros::ZERO {
             parts.push(format!("the restarted process takes {} ms to start", self.startup.millis()));
@@ -161,7 +167,9 @@ impl fmt::Display for Race {
                 "the next operation starts as soon as the controllers know which brokers are running"
                     .to_owned(),
             ),
-            Pace::Other => parts.push("different pauses between the operations".to_owned()),
+            Pace::Other => {
+                parts.push("the pauses between the step's operations differ from the default".to_owned())
+            }
         }
         match self.draw {
             None => {}
@@ -178,14 +186,15 @@ impl fmt::Display for Race {
         for (done, order) in [("started", &self.start_order), ("stopped", &self.stop_order)] {
             if !order.is_empty() {
                 let order: Vec<String> = order.iter().map(|id| format!("broker-{id}")).collect();
-                parts.push(format!("{done} in the order {}", order.join(", ")));
+                parts.push(format!("brokers are {done} in the order {}", order.join(", ")));
             }
         }
         f.write_str(&parts.join("; "))
     }
 }
 
-/// Returns the timing variations to try for a step, starting with the default timing.
+/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
+/// first.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     if recording.coordinators.is_some() {
         return race_transactions::of_step(step, recording);
@@ -197,8 +206,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let mut all = vec![plain.clone()];
     let operations = || step.operations.iter().map(|done| &done.operation);
     if step.operations.is_empty() {
-        // In a step without operations the recording script only waited. Try each kind of wait: until the cluster was
-        // stable, not at all, or for delayed effects.
+        // A recorded step without operations is only a wait, of unknown length. Try each possibility: waiting until the
+        // cluster is stable, not waiting, and waiting for delayed effects.
         let read_time = [ReadTime::Settled, ReadTime::AtOnce, ReadTime::Later];
         return read_time.map(|read_time| Race { read_time, ..plain.clone() }).to_vec();
     }
@@ -249,7 +258,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.extend(phases().map(|later| Race { later, pace: Pace::Other, ..plain.clone() }));
     }
     if operations().any(|operation| matches!(operation, Operation::Pause(_))) {
-        // A paused broker's ZooKeeper session expires relative to its last heartbeat, so try all heartbeat phases.
+        // When a paused broker's ZooKeeper session expires depends on the time of its last heartbeat. Try pausing the
+        // broker at each point of the heartbeat interval.
         let heartbeats = PHASES..recording.heartbeat.0 / PHASE.0;
         all.extend(heartbeats.map(|phase| Race { later: Micros(phase * PHASE.0), ..plain.clone() }));
     }
@@ -277,7 +287,7 @@ pub(super) fn has_delayed_effects(operation: &Operation) -> bool {
     )
 }
 
-/// Returns the variations to try for the final shutdown: each order of brokers, all at once, and slow links.
+/// Returns the timings with which to replay the final shutdown of all brokers: each order, all at once, and slow links.
 pub(super) fn of_final_shutdown(running: &[i32]) -> Vec<Race> {
     let orders = match running.len() {
         0..=4 => permutations(running),
@@ -312,7 +322,10 @@ mod tests {
     fn three_brokers_can_be_stopped_in_six_orders() {
         let all = of_final_shutdown(&[1, 2, 3]);
         assert_eq!(all.iter().filter(|race| race.stop_order.len() == 3).count(), 6);
-        assert_eq!(all[0].in_words().as_deref(), Some("stopped in the order broker-1, broker-2, broker-3"));
+        assert_eq!(
+            all[0].in_words().as_deref(),
+            Some("brokers are stopped in the order broker-1, broker-2, broker-3")
+        );
         assert_eq!(Race::default().in_words(), None);
     }
 }

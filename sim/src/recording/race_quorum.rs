@@ -10,7 +10,7 @@ use kafka::time::Micros;
 /// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. Each
 /// of three controllers wins half of the elections that it can win.
 const DRAWS: u64 = 12;
-/// The number of start delays that are tried for a step, so that it starts at different timer phases. They cover the
+/// The number of different delays that are tried before a recorded step is replayed. Together the delays cover the
 /// broker heartbeat interval of two seconds.
 const PHASES: u64 = 8;
 /// The start-up times that are tried for a restarted broker. A JVM takes a few seconds.
@@ -18,7 +18,8 @@ const STARTUPS: [i64; 7] = [500, 1000, 1500, 2000, 2500, 3000, 3500];
 /// Half the period of the controller's check for expired sessions, with the default session timeout.
 const HALF_A_CHECK: Micros = Micros::from_millis(560);
 
-/// Returns the timing variations to try for a step, starting with the default timing.
+/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
+/// first.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let operations = || step.operations.iter().map(|done| &done.operation);
@@ -81,8 +82,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     all
 }
 
-/// Returns whether the script that recorded the real cluster may have waited for the effects of an operation.
-/// Recordings do not say whether it did.
+/// Returns whether there may have been a pause after this operation on the real cluster, to wait for its effects.
+/// Recordings do not include such pauses.
 pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     matches!(
         operation,
@@ -96,7 +97,7 @@ pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     )
 }
 
-/// Returns the recorded quorum leader after a step.
+/// Returns the leader of the real cluster's KRaft quorum after a recorded step.
 fn leader(step: &Step) -> Option<i32> {
     step.then.as_ref()?.facts.get(&About::ActiveController)?.parse().ok()
 }

@@ -4,11 +4,12 @@ use super::file::{Recording, Step};
 use super::race::{PHASE, Race, ReadTime, Slow, has_delayed_effects};
 use kafka::time::Micros;
 
-/// The number of start delays that are tried for a step, so that it starts at different phases of the brokers' periodic
-/// timers.
+/// The number of different delays that are tried before a recorded step is replayed. Each delay changes when the step
+/// happens relative to the brokers' periodic timers.
 const PHASES: u64 = 6;
 
-/// Returns the timing variations to try for a step, starting with the default timing.
+/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
+/// first.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let mut all = vec![plain.clone()];

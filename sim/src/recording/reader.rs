@@ -18,7 +18,7 @@ impl<'a> At<'a> {
         At { value, path: Path::default() }
     }
 
-    /// Creates an error located at this value.
+    /// Creates an error that points to this JSON value in the file.
     pub fn bad(&self, what: impl Into<String>) -> Found {
         (self.path.clone(), Problem::new(what))
     }
@@ -32,7 +32,7 @@ impl<'a> At<'a> {
             Value::Array(_) => "a list",
             Value::Object(_) => "an object",
         };
-        Err(self.bad(format!("this is {is}; expected {what}")))
+        Err(self.bad(format!("this JSON value is {is}; expected {what}")))
     }
 
     fn map(&self) -> Result<&'a Map<String, Value>, Found> {
@@ -42,19 +42,20 @@ impl<'a> At<'a> {
         }
     }
 
-    /// The entries of an object.
+    /// Returns the entries of a JSON object.
     pub fn entries(&self) -> Result<Vec<(&'a str, At<'a>)>, Found> {
         let entry =
             |(key, value): (&'a String, &'a Value)| (key.as_str(), At { value, path: self.path.key(key) });
         Ok(self.map()?.iter().map(entry).collect())
     }
 
-    /// Returns the entries of an object that are not null. Null means that the queried node was unavailable.
+    /// Returns the entries of a JSON object that are not null. In a recording of a real cluster, null means that the
+    /// queried node was unavailable.
     pub fn entries_that_are_set(&self) -> Result<Vec<(&'a str, At<'a>)>, Found> {
         Ok(self.entries()?.into_iter().filter(|(_, at)| !at.value.is_null()).collect())
     }
 
-    /// Rejects keys that are not in `known`.
+    /// Returns an error if this JSON object has a key that is not in `known`.
     pub fn only(&self, known: &[&str]) -> Result<(), Found> {
         match self.map()?.keys().find(|key| !known.contains(&key.as_str())) {
             None => Ok(()),
@@ -65,7 +66,7 @@ impl<'a> At<'a> {
         }
     }
 
-    /// The value of a key; `None` if it is left out or null.
+    /// Returns the value of a key of this JSON object, or `None` if the key is missing or null.
     pub fn get(&self, key: &str) -> Option<At<'a>> {
         let value = self.value.as_object()?.get(key).filter(|value| !value.is_null())?;
         Some(At { value, path: self.path.key(key) })
@@ -77,7 +78,7 @@ impl<'a> At<'a> {
         self.get(key).ok_or_else(|| self.bad(format!("`{key}` is missing")))
     }
 
-    /// The elements of a list.
+    /// Returns the elements of a JSON array.
     pub fn list(&self) -> Result<Vec<At<'a>>, Found> {
         let Value::Array(list) = self.value else { return self.expected("a list") };
         Ok(list.iter().enumerate().map(|(index, value)| At { value, path: self.path.index(index) }).collect())
@@ -133,7 +134,7 @@ impl<'a> At<'a> {
         self.partition_called(self.text()?)
     }
 
-    /// Parses `name` as a partition. An error is located at this value.
+    /// Parses `name` as a partition name such as `orders-0`. An error points to this JSON value.
     pub fn partition_called(&self, name: &str) -> Result<TopicPartition, Found> {
         let found = TopicPartition::parse(name);
         found.ok_or_else(|| {

@@ -14,8 +14,8 @@ pub struct Seen {
     pub facts: Facts,
     /// The JSON path of each state value in the recording file.
     pub places: BTreeMap<About, Path>,
-    /// The sections of the cluster state that the recording file lists completely. Anything missing from them did not
-    /// exist in the real cluster.
+    /// The sections of the cluster state that the recording file lists completely, such as all logs of a topic.
+    /// Anything missing from such a section did not exist in the real cluster.
     pub whole: Vec<Whole>,
     /// The time of the last observed event, in milliseconds after the start of the step.
     pub after: i64,
@@ -30,7 +30,7 @@ pub enum Whole {
     Metadata(Topic),
     /// The logs of all replicas of a topic.
     Logs(Topic),
-    /// All state values of this kind, for every topic.
+    /// The recording lists all state values of this kind, such as replica logs, for every topic.
     All(Kind),
 }
 

@@ -158,7 +158,8 @@ pub(super) struct Agreed {
     pub leader_epoch: i32,
     pub partition_epoch: i32,
     pub is_recovering: bool,
-    /// The replicas and the ISR, followed by four lists that are shown only when they are not empty.
+    /// The partition's broker lists, each with its label: the replicas and the ISR, then four lists (such as the ELR)
+    /// that are shown only when they are not empty.
     pub lists: [(&'static str, Vec<i32>); 6],
 }
 

@@ -245,7 +245,7 @@ mod tests {
             let operations = recording.steps[step].operations.iter();
             operations.map(|done| done.told.as_deref()).collect::<Vec<_>>()
         };
-        // The result of a producer call that the recording script did not wait for is compared in the next step.
+        // If a producer call was started without waiting for it, its result is compared in the next recorded step.
         assert_eq!(told(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
         assert_eq!(told(1), [Some("KafkaException"), Some("offset 0")]);
     }

@@ -107,7 +107,8 @@ pub(super) struct ReaderShown {
     pub position: i64,
 }
 
-/// The first observed producer ids, offsets and epochs, relative to which later ones are formatted.
+/// The first producer ids, offsets and epochs observed in a cluster. Later ones are formatted relative to these, so
+/// that a real and a simulated cluster can be compared.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Baselines {
     producers: Vec<i64>,

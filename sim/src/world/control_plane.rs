@@ -94,7 +94,7 @@ impl ControlPlane for ZooKeeper {
         self.get(&znode::broker_path(broker)).is_some()
     }
     fn topic_id(&self, topic: Topic) -> Option<TopicId> {
-        // The controller derives the id from the zxid that created the topic's znode.
+        // The controller derives a topic's id from the zxid that created the topic's znode.
         self.get(&znode::topic_path(topic)).map(|(_, stat)| TopicId(stat.czxid as u128))
     }
     fn is_being_deleted(&self, topic: Topic) -> bool {
@@ -102,7 +102,8 @@ impl ControlPlane for ZooKeeper {
     }
 }
 
-/// The metadata that any KRaft controller has seen committed. It is kept even when all controllers are down.
+/// A copy of the committed KRaft metadata, as far as any controller has seen it committed. The simulator keeps this
+/// copy even when all controllers are down.
 #[derive(Clone, Default, Debug)]
 pub struct Agreed {
     committed_to: Offset,
@@ -116,7 +117,7 @@ pub struct Agreed {
     states_version: u64,
     assignments_version: u64,
     unfenced_version: u64,
-    /// The partitions that changed when `states_version` last increased, in order.
+    /// The partitions whose state changed in the latest metadata update that changed any partition, in order.
     last_changed: Vec<TopicPartition>,
     /// The KRaft controller whose metadata was read last: its node and incarnation number.
     source: Option<(NodeId, u32)>,
@@ -172,8 +173,8 @@ impl Agreed {
         raft: &RaftClient,
         now: Time,
     ) {
-        // A different controller process may have a different metadata history, if the quorum has lost committed
-        // records.
+        // Check whether the metadata comes from the same controller process as last time. Another process may have a
+        // different metadata history, if the quorum has lost committed records.
         let same_source = self.source.replace(source) == Some(source);
         let changes = controller.committed_changes_since(self.committed_to).filter(|_| same_source);
         self.committed_to = controller.committed_to();

@@ -35,7 +35,7 @@ pub enum LifeEvent {
 /// Something that happened during an event, such as a command or a sent message, as reported to the event recorder.
 #[derive(Clone, Debug)]
 pub enum Fact<'a> {
-    /// A node emitted this [`Note`], which describes what the node did.
+    /// A node emitted this [`Note`]: a log entry that describes what the node did.
     Note(&'a Note),
     /// A node was given this command.
     Command(&'a Command),
@@ -104,7 +104,8 @@ pub enum MessageEvent {
     Lost,
 }
 
-/// The changes of one event, which the kernel passes to the checkers in addition to the cluster state.
+/// What changed in one simulated event. The checkers of the correctness properties receive it together with the cluster
+/// state.
 #[derive(Clone, Copy)]
 pub struct Observed<'a> {
     /// The id of the event.
@@ -119,24 +120,24 @@ pub struct Observed<'a> {
     pub deliveries: &'a [(NodeId, Delivery)],
     /// The processes that started or ended and the disks that lost data, by node.
     pub lives: &'a [(NodeId, LifeEvent)],
-    /// A process that was in a busy loop, and the number of iterations.
+    /// A process that was in a busy loop during this event, and the number of iterations of that loop.
     pub spun: Option<(NodeId, u64)>,
     /// The process that ended in this event, in its final state.
     pub ended: Option<(NodeId, &'a Process)>,
-    /// The KRaft controller that took a step in this event.
+    /// The KRaft controller that handled an input in this event, if any.
     pub controller: Option<NodeId>,
 }
 
-/// The part of an application's command to its client that the checkers need.
+/// A summary of a call that an application made to its Kafka client, with only what the correctness checkers need.
 #[derive(Clone, Debug)]
 pub enum Handed {
     /// Records were given to a producer to send.
     Records {
-        /// The id that the application gave to this call of `send()`.
+        /// The id with which the application matches the producer's result to this group of records.
         send: SendId,
         /// The target partition.
         partition: TopicPartition,
-        /// The name that identifies the first of the records in checks and reports.
+        /// The identifier of the first of the records, which the correctness checks and reports use to refer to it.
         record: RecordName,
         /// The number of records.
         count: usize,
@@ -154,7 +155,8 @@ pub enum Handed {
 }
 
 impl Handed {
-    /// Returns the part of a command that the checkers need, if any.
+    /// Returns a summary of a client command with only what the correctness checkers need, or `None` if they do not
+    /// need the command.
     pub fn by(command: &Command) -> Option<Handed> {
         match command {
             Command::Produce { send, partition, records } => {

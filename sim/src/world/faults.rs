@@ -185,7 +185,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Restores a link that `cut` has blocked, in this direction, and in the opposite one if both were cut together.
+    /// Restores the network link from `from` to `to` after `cut`. Also restores the opposite direction if both were cut
+    /// together.
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
         let id = self.fault(Code::Heal, from, &[u64::from(to.0)]);
         let now = self.nodes.now;
@@ -227,7 +228,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Adds a rule that holds, delays or drops the matching messages that are sent afterwards.
+    /// Injects a fault (a rule) that holds, delays or drops the matching messages that are sent afterwards.
     pub fn add_message_rule(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = self.fault(Code::AddRule, NodeId::ZOOKEEPER, &rule_numbers(&matches, fate));
         let rule = self.kernel.network.rules.add(matches, fate);

@@ -34,14 +34,13 @@ use nodes::{NodeSlot, Nodes, Process, Status};
 use spec::{NodeKind, NodeSpec, WorldSpec};
 use std::sync::Arc;
 
-/// The seed of a run, and whether its events are recorded and checked. Recording and checking do not change the run
-/// hash.
+/// The options of a simulation run: its seed, whether its events are recorded, and whether correctness properties are
+/// checked. Recording and checking do not change the run hash.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
     /// The seed of the run. Seed 0 has a fixed network latency without jitter.
     pub seed: u64,
-    /// Whether the nodes' messages and notes on their actions are recorded, so that the story of the run can be
-    /// printed.
+    /// Whether the nodes' messages and actions are recorded, so that a readable account of the run can be printed.
     pub record: bool,
     /// Whether correctness properties, such as that no acknowledged record is lost, are checked.
     pub check: bool,
@@ -54,7 +53,7 @@ pub struct World {
     pub nodes: Nodes,
     /// The checkers of the correctness properties.
     pub checks: Checks,
-    /// Records the events from which the story of the run is printed.
+    /// Records the events from which a readable account of the run (its story) is printed.
     pub recorder: Recorder,
     /// The metrics of clients and brokers, if enabled.
     pub metrics: Metrics,
@@ -62,8 +61,8 @@ pub struct World {
     pub outages: Outages,
     /// The timeline of the cluster state after every event, if enabled.
     pub moments: Option<Box<Moments>>,
-    /// Whether the seed shifts the times at which periodic tasks, such as ZooKeeper pings, run once the scenario
-    /// starts.
+    /// Whether periodic tasks, such as ZooKeeper pings, get a random time offset when the scenario starts. The offset
+    /// depends on the seed.
     phases_are_drawn: bool,
     /// The rest of the simulation's state: event queue, network, machines and run hash.
     pub(crate) kernel: Kernel,
@@ -199,8 +198,8 @@ impl World {
     /// need not evaluate a condition again while the number is constant.
     #[inline]
     pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
-        // The kernel's count of changes includes every write to ZooKeeper, so only changes to the KRaft metadata must
-        // be added.
+        // Add only the KRaft metadata changes to the kernel's count of state changes. That count already includes every
+        // write to ZooKeeper.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
@@ -222,7 +221,8 @@ impl World {
         Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
     }
 
-    /// Returns whether events are recorded or metrics are collected. Otherwise no [`facts::Fact`] needs to be reported.
+    /// Returns whether the event recorder or the metrics are enabled. If neither is, the kernel need not report
+    /// messages and commands to them.
     #[inline]
     pub(crate) fn is_watched(&self) -> bool {
         self.recorder.is_on() || self.metrics.is_on()

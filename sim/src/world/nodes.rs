@@ -64,11 +64,11 @@ impl Process {
     }
 }
 
-/// The role of a process in the cluster, apart from its replicas. Scenario conditions are evaluated again when it
-/// changes.
+/// The role of a process in the cluster, such as active controller. The leader and follower roles of its replicas are
+/// not included. When the role changes, a scenario's wait conditions are evaluated again.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ProcessRole {
-    /// ZooKeeper, with the zxid of its last transaction.
+    /// The process is the ZooKeeper server. Holds the zxid of its latest transaction.
     ZooKeeper(i64),
     /// The epoch in which the process is the active controller, or `None` if it is not.
     Controller(Option<ControllerEpoch>),
@@ -168,8 +168,8 @@ impl Nodes {
         }
     }
 
-    /// Returns whether a broker that is still starting refuses connections for this [`Channel`]. A KRaft controller in
-    /// the same process already accepts its connections.
+    /// Returns whether a node refuses connections of this kind ([`Channel`]) because its broker is still starting. In a
+    /// combined node, the KRaft controller accepts connections before the broker does.
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
         let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
@@ -178,8 +178,8 @@ impl Nodes {
     /// Returns a broker's replica of a partition, unless its log has the id of a deleted topic.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
-        // With ZooKeeper, a topic is deleted only after its active replicas are. Skip the slow topic id lookup for an
-        // active replica.
+        // Skip the slow topic id lookup for a leader or follower replica in a ZooKeeper cluster. Its topic cannot have
+        // been deleted, because deletion stops the replicas first.
         let may_be_deleted = !self.has_zookeeper() || view.role == Role::Idle;
         let id = view.log.topic_id().filter(|_| may_be_deleted);
         id.is_none_or(|id| Some(id) == self.control_plane().topic_id(partition.topic)).then_some(view)

@@ -18,12 +18,13 @@ use kafka::phases::Periodic;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The number that represents the shifting of periodic tasks in the run hash. It follows the numbers of the fault
-/// kinds.
+/// The event code that is added to the run hash when the timers of periodic tasks are shifted at random. The lower
+/// codes belong to the kinds of fault.
 const CODE: u32 = 16;
 
 impl World {
-    /// Lets the seed choose when, within its period, each periodic task runs once the scenario starts.
+    /// Gives each periodic task, such as a heartbeat, a random time offset when the scenario starts. The offset depends
+    /// on the seed.
     pub fn draw_phases(&mut self) {
         self.phases_are_drawn = !self.kernel.scheduler.calm;
     }
