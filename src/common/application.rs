@@ -13,7 +13,8 @@ pub struct Processing {
     /// The number of worker threads that process records while polling continues. With 0, the polling thread processes
     /// them.
     pub threads: u32,
-    /// Whether the application pauses partitions whose records its worker threads hold, so that `poll` returns no more.
+    /// Whether the application pauses a partition while its worker threads process that partition's records, so that
+    /// `poll` returns no more of them.
     pub pauses: bool,
     /// Whether the application deduplicates: it stores processed keys in a table, and a record takes effect only if its
     /// key is new.

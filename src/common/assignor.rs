@@ -32,7 +32,8 @@ pub struct CustomAssignor {
 /// How a [`CustomAssignor`] assigns partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CustomAssignment {
-    /// Every member gets all partitions of its topics: a broadcast inside one group.
+    /// The assignor gives every member all partitions of the topics that it subscribes to, so every member receives
+    /// every record.
     EverythingToEveryone,
     /// A fixed map from members to partitions. A member is identified by its `group.instance.id` if it has one, and
     /// otherwise by its client id, which is the prefix of its member id. A member that is not listed gets no

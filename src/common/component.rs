@@ -38,7 +38,7 @@ impl Component {
         }
     }
 
-    /// The number of the component in a [`CallId`].
+    /// Returns the number that identifies this broker component in the ids of its requests ([`CallId`]).
     pub fn number(self) -> u8 {
         self as u8
     }

@@ -21,8 +21,8 @@ pub struct Voter {
     pub id: BrokerId,
     /// The voter's address in the simulated network.
     pub node: NodeId,
-    /// The voter's directory id, if the voter set is stored in the metadata log: a different directory id is a
-    /// different voter. 0 matches any directory id.
+    /// The voter's directory id, if the voter set is stored in the metadata log. A node with the same node id but
+    /// another directory id is not this voter. The value 0 matches any directory id.
     pub directory: DirectoryId,
 }
 
@@ -42,8 +42,8 @@ impl Voter {
 /// override them ([`crate::config::QuorumTimeouts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumConfig {
-    /// The quorum setting `controller.quorum.voters`. With `kraft.version` 1, `controller.quorum.bootstrap.servers`:
-    /// the nodes that are used to discover the leader, while the metadata log defines the voters.
+    /// The quorum setting `controller.quorum.voters`. With `kraft.version` 1 the metadata log defines the voters. This
+    /// field then holds `controller.quorum.bootstrap.servers`, which is used only to discover the leader.
     pub voters: Vec<Voter>,
     /// The quorum setting `controller.quorum.election.timeout.ms`. Each timeout is chosen at random between one and two
     /// times this value.

@@ -42,7 +42,7 @@ pub(crate) fn is_valid_id(id: &str) -> bool {
     !id.is_empty() && fits_string_field(id)
 }
 
-/// The context that a coordinator needs to respond to a request.
+/// What a coordinator needs to respond to a request: the destination of the response, and the API version.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Requester {
     /// The destination of the response.
@@ -80,7 +80,7 @@ pub struct Reading {
 /// Why the broker stopped reading a partition that a coordinator is loading.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum End {
-    /// The broker reached the offset up to which it had to read.
+    /// The broker has read the partition up to the offset at which the coordinator's loading ends.
     #[default]
     Reached,
     /// A disk error interrupted the read.

@@ -9,9 +9,11 @@ pub(crate) enum LoadState {
     Loading,
     /// The coordinator has read the partition and serves requests for it.
     Active,
-    /// The coordinator still serves requests, although the replica was deleted (rule `removed-coordinator`).
+    /// The coordinator still serves requests for the partition, although the broker's replica of it was deleted
+    /// (release-dependent rule `removed-coordinator`).
     Removed,
-    /// Loading never finishes (rules `load-buffer` and `removed-coordinator`).
+    /// The coordinator never finishes loading the partition, because of a bug in some releases (rules `load-buffer` and
+    /// `removed-coordinator`).
     Stuck,
 }
 
@@ -37,7 +39,8 @@ impl<Epoch: Copy> OwnedPartitions<Epoch> {
         OwnedPartitions { partitions: BTreeMap::new() }
     }
 
-    /// Takes ownership of a partition, which must then be loaded. Returns false if it was owned already.
+    /// Makes the coordinator the owner of a partition of its internal topic, which it must then load. Returns false if
+    /// the coordinator already owned the partition.
     pub fn start_loading(&mut self, partition: i32, epoch: Epoch) -> bool {
         let is_new = !self.partitions.contains_key(&partition);
         self.partitions.entry(partition).or_insert((LoadState::Loading, epoch));

@@ -47,7 +47,8 @@ impl<Operation> WriteQueue<Operation> {
         self.pending.remove(&ticket)
     }
 
-    /// Stops waiting for the operations that match, and returns them, oldest first. Their writes are not cancelled.
+    /// Stops waiting for the coordinator's pending writes whose operation satisfies `matches`, and returns those
+    /// operations, oldest first. The writes themselves are not cancelled.
     pub fn abandon(&mut self, matches: impl Fn(&Operation) -> bool) -> Vec<Operation> {
         let (abandoned, kept): (BTreeMap<_, _>, _) =
             std::mem::take(&mut self.pending).into_iter().partition(|(_, operation)| matches(operation));

@@ -41,13 +41,15 @@ pub(super) enum OnAppend {
     Nothing,
     /// Responds to a static member that rejoined with a new member id. If the append failed, restores the old id.
     StaticRejoin(StaticRejoin),
-    /// Applies committed offsets and responds. `refused` has the errors of the request's other partitions.
+    /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit. `refused`
+    /// has the request's rejected partitions, each with its error.
     Commit {
         requester: Requester,
         offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
         refused: Vec<(TopicPartition, KafkaError)>,
     },
-    /// Records the offsets of a TxnOffsetCommit as appended, and responds.
+    /// When the append completes, the coordinator marks the offsets of a TxnOffsetCommit as written, and responds to
+    /// the request.
     TxnCommit(TxnCommit),
 }
 
@@ -71,7 +73,8 @@ pub struct GroupCoordinator {
     pub(super) writes: WriteQueue<(Name, OnAppend)>,
 }
 
-/// The parts of the coordinator and of the environment that a group uses while it handles one event.
+/// The coordinator's state and the simulator's services that a consumer group needs while it handles one request or
+/// timer.
 pub(super) struct GroupContext<'a, 'e> {
     pub config: &'a BrokerConfig,
     pub era: &'a Era,
@@ -280,7 +283,7 @@ impl GroupCoordinator {
         if let OnAppend::Commit { requester, offsets, refused } = on_append {
             return self.on_offsets_stored(&name, requester, offsets, refused, stored, env);
         }
-        // The group may have moved to another broker meanwhile.
+        // Another broker may have become the group's coordinator while the append was pending.
         let Some((group, mut context)) = self.group_with_context(&name, env) else { return };
         match on_append {
             OnAppend::Assign { generation, assignments } => {

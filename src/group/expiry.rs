@@ -39,8 +39,8 @@ impl GroupCoordinator {
         self.config.offsets_retention_check_interval.max(Micros(1))
     }
 
-    /// Shifts the periodic check for expired offsets within its interval, so that periodic tasks do not all run at the
-    /// same time.
+    /// Moves the periodic check for expired offsets to another point in its interval, so that the broker's periodic
+    /// tasks do not all run at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.started = Time(phase(Periodic::OffsetExpiry, self.cleanup_interval()).0);
         if self.next_cleanup_at.take().is_some() {

@@ -38,7 +38,7 @@ pub(super) struct StaticRejoin {
     old: Name,
     new: Name,
     former_leader: Name,
-    /// The previous session timeout and rebalance timeout.
+    /// The session timeout and the rebalance timeout that the static member had before it rejoined.
     former_timeouts: (Micros, Micros),
 }
 

@@ -136,7 +136,8 @@ impl GroupCoordinator {
         Some(TopicPartition { topic: self.topic(), partition })
     }
 
-    /// Returns whether the thread that loads partitions and expires offsets is stuck in an endless load.
+    /// Returns whether the group coordinator's background thread, which loads partitions and expires offsets, is stuck
+    /// loading a partition forever.
     pub(super) fn is_stuck(&self) -> bool {
         self.owned.states().any(|state| state == LoadState::Stuck)
     }

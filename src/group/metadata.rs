@@ -46,13 +46,13 @@ impl GroupState {
 pub struct Member {
     /// The member id.
     pub id: Name,
-    /// `group.instance.id`.
+    /// The `group.instance.id` of a static member.
     pub instance: Option<Name>,
-    /// `client.id`.
+    /// The member's `client.id`.
     pub client: Name,
-    /// `session.timeout.ms`.
+    /// The member's `session.timeout.ms`.
     pub session_timeout: Micros,
-    /// `max.poll.interval.ms`.
+    /// The member's rebalance timeout, which is its `max.poll.interval.ms`.
     pub rebalance_timeout: Micros,
     /// The assignors that the member supports, in order of preference, each with its subscription.
     pub protocols: Vec<(Name, Bytes)>,
@@ -119,7 +119,8 @@ pub struct CommittedRecord {
     pub committed: OffsetAndMetadata,
 }
 
-/// How many recent changes to committed offsets a group remembers. One step of the broker usually makes fewer.
+/// How many recent changes to committed offsets a group remembers. A broker usually makes fewer changes while it
+/// handles one event.
 const RECENT: usize = 64;
 
 /// Counts the changes to a group's members and offsets, so that the simulator can skip state that has not changed.
@@ -143,8 +144,8 @@ impl Changes {
         self.recent.push_back(partition);
     }
 
-    /// Returns the partitions whose committed offset has changed since the counter `offsets` had this value, or `None`
-    /// if those changes are not all remembered.
+    /// Returns the partitions whose committed offset changed after the group's first `offsets` offset changes. Returns
+    /// `None` if the group does not remember all of those later changes.
     pub fn since(&self, offsets: u64) -> Option<impl Iterator<Item = TopicPartition> + '_> {
         let count = usize::try_from(self.offsets.checked_sub(offsets)?).ok()?;
         Some(self.recent.range(self.recent.len().checked_sub(count)?..).copied())
@@ -154,7 +155,7 @@ impl Changes {
 /// A consumer group (`GroupMetadata`).
 #[derive(Clone, Debug)]
 pub struct Group {
-    /// `group.id`.
+    /// The group's `group.id`.
     pub name: Name,
     /// The state of the group.
     pub state: GroupState,
@@ -170,7 +171,8 @@ pub struct Group {
     pub leader: Option<Name>,
     /// The members, in the order in which they joined. Kafka keeps them in hash map order.
     pub members: Vec<Member>,
-    /// Member ids that were assigned but not used to join yet, with their expiry times (KIP-394).
+    /// The member ids that the coordinator has given to new consumers, which have not joined with them yet (KIP-394).
+    /// Each id has the time at which it expires.
     pub pending: BTreeMap<Name, Time>,
     /// The members of this generation that have not sent SyncGroup yet.
     pub pending_sync: BTreeSet<Name>,
@@ -284,8 +286,8 @@ impl Group {
         Some(removed)
     }
 
-    /// Replaces a leader that has not rejoined with a member that has (`maybeElectNewJoinedLeader`). Returns false if
-    /// the group has no leader, or no member has rejoined.
+    /// Makes a member that has rejoined the group leader, if the current leader has not rejoined
+    /// (`maybeElectNewJoinedLeader`). Returns false if the group has no leader, or no member has rejoined.
     pub fn elect_joined_leader(&mut self) -> bool {
         let Some(leader) = self.leader.clone() else { return false };
         if self.member(&leader).is_some_and(|member| member.joins.is_some()) {
@@ -298,7 +300,8 @@ impl Group {
         found
     }
 
-    /// Returns whether all members have sent JoinGroup, and no pending member id is outstanding.
+    /// Returns whether all members have sent JoinGroup, and no new consumer that was given a member id has yet to join
+    /// with it.
     pub fn have_all_joined(&self) -> bool {
         self.pending.is_empty() && self.members.iter().all(|member| member.joins.is_some())
     }

@@ -60,7 +60,8 @@ impl Group {
         }
     }
 
-    /// Extends the wait for members to join, or completes the join phase, when that wait times out.
+    /// Handles the timeout of the coordinator's wait for JoinGroup requests. It either extends the wait or completes
+    /// the join phase of the rebalance.
     pub(super) fn on_join_delay_over(&mut self, context: &mut GroupContext<'_, '_>) {
         let (name, state) = (&self.name, self.state);
         assert!(

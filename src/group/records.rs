@@ -29,15 +29,18 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The version of the offset commit value that releases write, by first release, in ascending order.
+/// The schema version of the offset commit value that each Kafka release writes. Each entry applies from its release
+/// on.
 pub const OFFSET_VERSIONS: &[(Release, i16)] = &[(Release::FIRST, 1), (Release::new(2, 1, 0), 3)];
-/// The version of the group metadata value that releases write, by first release, in ascending order.
+/// The schema version of the group metadata value that each Kafka release writes. Each entry applies from its release
+/// on.
 pub const GROUP_VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 1), (Release::new(2, 1, 0), 2), (Release::new(2, 3, 0), 3)];
 
 const OFFSET_KEY: i16 = 1;
 const GROUP_KEY: i16 = 2;
-/// The first flexible version of the offset commit value and of the group metadata value.
+/// The first schema version in which the offset commit value and the group metadata value use the flexible encoding
+/// (KIP-482).
 const FLEXIBLE: i16 = 4;
 
 /// The key of a record in `__consumer_offsets`.
@@ -99,9 +102,9 @@ pub struct GroupMetadataValue {
 pub struct MemberMetadataValue {
     /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (from version 3 on).
+    /// The `group.instance.id` of a static member (from version 3 of the group metadata record on).
     pub instance: Option<Arc<str>>,
-    /// `client.id`.
+    /// The member's `client.id`.
     pub client: Arc<str>,
     /// The client's host address.
     pub host: Arc<str>,

@@ -67,7 +67,8 @@ impl Bench {
         bench
     }
 
-    /// Sends a request in its newest version and returns its number. The request may also complete earlier requests.
+    /// Sends a request to the coordinator in its newest version, and returns the number that identifies its response.
+    /// The coordinator may also respond to earlier requests as a result.
     pub(crate) fn ask(&mut self, request: impl Into<Request>) -> u32 {
         let request = request.into();
         let version = request.api().newest_version(self.era.release).expect("known");

@@ -33,7 +33,7 @@ pub(super) struct TxnCommit {
     requester: Requester,
     producer_id: i64,
     offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
-    /// The other partitions of the request, each with its error.
+    /// The partitions of the TxnOffsetCommit request that were rejected and not appended, each with its error.
     refused: Vec<(TopicPartition, KafkaError)>,
 }
 
@@ -88,7 +88,7 @@ impl GroupCoordinator {
         let Some((known, mut context)) = self.group_with_context(&group, env) else { return };
         let pending = known.pending_txn_offsets.entry(producer.0).or_default();
         for (partition, committed) in &offsets {
-            // The offset of the record is filled in when the append completes.
+            // The position of the commit record in `__consumer_offsets` is filled in when the append completes.
             let record = CommittedRecord { appended_at: Offset::NONE, committed: committed.clone() };
             pending.insert(*partition, record);
         }

@@ -3,7 +3,7 @@
 //!
 //! | field              | since           | purpose                                                                  |
 //! |--------------------|-----------------|--------------------------------------------------------------------------|
-//! | ack_when_committed | 1 (KAFKA-19078) | a sender that is itself needed for the new majority cannot wait for that |
+//! | ack_when_committed | 1 (KAFKA-19078) | a sender that the new majority needs cannot wait for the commit          |
 
 use crate::command::OperatorError;
 use crate::common::Voter;
@@ -17,7 +17,7 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0), (Release::
 pub struct AddRaftVoterRequest {
     /// The new voter.
     pub voter: Voter,
-    /// Whether the response waits until the change is committed. `None` means that it waits.
+    /// Whether the AddRaftVoter response waits until the new voter set is committed. `None` means that it waits.
     pub ack_when_committed: Option<bool>,
 }
 

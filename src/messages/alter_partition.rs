@@ -39,8 +39,8 @@ pub struct IsrChange {
     pub leader_epoch: LeaderEpoch,
     /// The proposed ISR.
     pub new_isr: Vec<BrokerId>,
-    /// The broker epoch with which each member of the new ISR was in sync, if known (KIP-903). Empty with ZooKeeper,
-    /// and up to version 2.
+    /// For each member of the proposed ISR, the broker epoch that it had when the leader saw it in sync, if known
+    /// (KIP-903). The list is empty in ZooKeeper clusters, and up to version 2 of AlterPartition.
     pub lives: Vec<Option<BrokerEpoch>>,
     /// The version of the partition state that the change is based on.
     pub zk_version: ZkVersion,

@@ -179,12 +179,13 @@ pub struct CurrentLeader {
     pub epoch: LeaderEpoch,
 }
 
-/// The leader's largest epoch that is not above the fetcher's last epoch, with its end offset.
+/// The point at which a fetcher's log diverges from the leader's log. It is the leader's largest epoch that is not
+/// above the fetcher's last fetched epoch, with the end offset of that epoch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DivergingEpoch {
-    /// The largest leader epoch in the leader's log that is not above the fetcher's last epoch.
+    /// The largest leader epoch in the leader's log that is not above the epoch of the fetcher's last record.
     pub epoch: LeaderEpoch,
-    /// The end offset of that epoch in the leader's log.
+    /// The offset at which the diverging epoch ends in the leader's log.
     pub end_offset: Offset,
 }
 
@@ -193,7 +194,7 @@ impl FetchMetadata {
     pub const NO_SESSION: i32 = 0;
     /// The session id and epoch of a full fetch request that creates a session.
     pub const INITIAL: FetchMetadata = FetchMetadata { session: FetchMetadata::NO_SESSION, epoch: 0 };
-    /// The epoch of a request that closes its session, if it has one, and does not want a new one.
+    /// The fetch session epoch of a request that closes its session, if it has one, and does not create a new one.
     pub const FINAL_EPOCH: i32 = -1;
 
     /// Returns whether this is a full fetch request, which lists all its partitions.
@@ -219,7 +220,8 @@ impl FetchRequest {
         self
     }
 
-    /// Like [`FetchRequest::for_version`], but changes the request in place.
+    /// Drops the fields that this version of Fetch does not have. Unlike [`FetchRequest::for_version`], it changes the
+    /// request in place.
     pub(super) fn keep_to(&mut self, version: i16) {
         if version < CARRIES_V2 {
             self.isolation = IsolationLevel::ReadUncommitted;

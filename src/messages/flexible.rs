@@ -17,7 +17,7 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A type that can be serialized as a field of a flexible struct.
+/// A type that can be serialized as a field of a struct in Kafka's flexible encoding (KIP-482).
 pub(crate) trait Field: Sized {
     /// Serializes the value for this version of the enclosing message.
     fn write(&self, writer: &mut Writer, version: i16);
@@ -162,7 +162,7 @@ impl Place {
     }
 }
 
-/// Writes one struct, field by field.
+/// Serializes one struct in Kafka's flexible encoding (KIP-482), field by field.
 pub(crate) struct StructWriter<'a> {
     writer: &'a mut Writer,
     version: i16,

@@ -39,7 +39,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
 pub const ID_FIRST: i16 = 4;
 /// The first version of JoinGroup with `skip_assignment` (KIP-814).
 pub const SKIPS_ASSIGNMENT: i16 = 9;
-/// The first version whose response has `protocol_type`, and may have a null protocol (KIP-559).
+/// The first version of JoinGroup whose response has `protocol_type`, and may have a null protocol (KIP-559).
 const NAMES_PROTOCOL_TYPE: i16 = 7;
 
 /// The generation id in an error response, and in an offset commit from a consumer that is not a group member.
@@ -101,8 +101,8 @@ pub struct JoinedMember {
 }
 
 impl JoinGroupRequest {
-    /// Drops the fields that `version` does not have. In Kafka a static member that must use a version below 5 fails
-    /// with UnsupportedVersionException. Here it becomes a dynamic member.
+    /// Drops the fields that this version of JoinGroup does not have. In Kafka a static member that must use a version
+    /// below 5 fails with UnsupportedVersionException. In the simulator it becomes a dynamic member.
     pub fn for_version(mut self, version: i16) -> JoinGroupRequest {
         if version < 5 {
             self.instance = None;

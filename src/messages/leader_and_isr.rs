@@ -51,7 +51,7 @@ pub struct LeaderAndIsrRequest {
 pub struct LeaderAndIsrPartition {
     /// The partition that this state belongs to.
     pub partition: TopicPartition,
-    /// The controller epoch of the last change.
+    /// The epoch of the controller that last changed the partition's leader or ISR.
     pub controller_epoch: ControllerEpoch,
     /// The leader, or [`BrokerId::NONE`].
     pub leader: BrokerId,

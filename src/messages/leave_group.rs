@@ -29,7 +29,7 @@ pub struct LeaveGroupRequest {
     pub members: Vec<LeavingMember>,
 }
 
-/// A member that leaves.
+/// A group member that a LeaveGroup request removes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeavingMember {
     /// The member id. It is empty for a static member that an operator removes.

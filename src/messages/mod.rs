@@ -109,7 +109,7 @@ pub(crate) trait ControllerResponse {
     fn top_level_error(&self) -> Option<KafkaError>;
 }
 
-/// Evaluates to `$value` for an API that the controller handles, and to `None` for other APIs.
+/// Evaluates to `$value` for a Kafka API that the KRaft controller handles, and to `None` for other APIs.
 macro_rules! for_controller {
     (Controller, $value:expr) => {
         $value
@@ -122,7 +122,8 @@ macro_rules! for_controller {
     };
 }
 
-/// Declares the APIs. A row has the module, the name, the request and response types, the API key and the [`Route`].
+/// Declares the Kafka protocol APIs. Each row has the API's module, its name, its request and response types, its API
+/// key, and the component that handles it ([`Route`]).
 macro_rules! apis {
     ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*) => {
         /// The API that a message belongs to.

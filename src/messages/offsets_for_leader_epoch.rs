@@ -52,7 +52,8 @@ pub struct OffsetsForLeaderEpochResponse {
 /// The end offset of a leader epoch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct EpochEndOffset {
-    /// The leader's largest epoch that is not above the requested one (from version 1 on); `Some(-1)` if there is none.
+    /// The leader's largest epoch that is not above the requested epoch (from version 1 of OffsetsForLeaderEpoch on).
+    /// It is `Some(-1)` if the leader has no such epoch.
     pub leader_epoch: Option<LeaderEpoch>,
     /// The end offset of the epoch, or [`Offset::NONE`] if the leader does not know it.
     pub end_offset: Offset,

@@ -40,7 +40,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// The first version of Produce that carries message format v2.
 pub const CARRIES_V2: i16 = 3;
 
-/// The first version whose records may be compressed with zstd (KIP-110).
+/// The first version of Produce whose records may be compressed with zstd (KIP-110).
 pub const CARRIES_ZSTD: i16 = 7;
 
 /// `acks`: which replicas must have a record before the producer gets its response.

@@ -9,7 +9,7 @@ use crate::log::varint;
 use bytes::{Buf, BufMut, Bytes};
 use std::sync::Arc;
 
-/// Serializes fields one by one.
+/// Serializes fields one by one in Kafka's wire format.
 #[derive(Debug, Default)]
 pub struct Writer {
     bytes: Vec<u8>,
@@ -139,11 +139,12 @@ impl Writer {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Malformed;
 
-/// Deserializes fields one by one.
+/// Deserializes fields one by one from Kafka's wire format.
 #[derive(Debug)]
 pub struct Reader {
     rest: Bytes,
-    /// Whether lengths are varints and structs end with tagged fields.
+    /// Whether the message uses Kafka's flexible encoding (KIP-482), in which lengths are varints and structs end with
+    /// tagged fields.
     pub flexible: bool,
 }
 

@@ -24,7 +24,7 @@ pub struct VoteRequest {
     pub candidate: BrokerId,
     /// The epoch of the election. In a pre-vote it is the candidate's current epoch.
     pub epoch: LeaderEpoch,
-    /// The candidate's log end offset and last epoch.
+    /// The candidate's log end offset, and the leader epoch of its last record.
     pub log_end: OffsetAndEpoch,
     /// The directory id of the voter that the request is meant for.
     pub voter: Option<DirectoryId>,

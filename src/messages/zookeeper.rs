@@ -149,11 +149,12 @@ pub enum ZooKeeperAnswer {
     SessionExpired,
     /// The response to a ping.
     Pong,
-    /// The watches are restored, or have fired.
+    /// The response to SetWatches: each watch has been restored, or has fired.
     WatchesSet,
     /// The response to a single operation.
     Op(Result<OpResult, ZkError>),
-    /// The response to a multi: all results, or the index and the error of the operation that failed.
+    /// The response to a ZooKeeper multi request: the results of all operations, or the index and the error of the
+    /// operation that failed.
     Multi(Result<Vec<OpResult>, (usize, ZkError)>),
     /// The session is closed.
     Closed,
@@ -224,7 +225,7 @@ pub enum ZkError {
     NotEmpty,
     /// The session has expired.
     SessionExpired,
-    /// Another operation of the same multi failed.
+    /// Another operation of the same ZooKeeper multi request failed.
     RuntimeInconsistency,
 }
 

@@ -36,7 +36,7 @@ notes! {
         },
         /// A producer's sender thread dies because a batch was split too often.
         SenderDies,
-        /// A producer cannot retry a batch because it has lost track of the batch.
+        /// A producer cannot retry a batch, because it has wrongly removed the batch from its in-flight batches.
         BatchForgotten {
             /// The partition of the batch.
             partition: TopicPartition,

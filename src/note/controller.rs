@@ -26,7 +26,7 @@ pub enum LeadershipReason {
 }
 
 impl LeadershipReason {
-    /// Returns the reason as a short phrase.
+    /// Returns the reason for a change of a partition's leader or ISR as a short phrase.
     pub fn name(self) -> &'static str {
         match self {
             LeadershipReason::NewPartition => "new partition",
@@ -76,12 +76,14 @@ notes! {
         Event {
             /// Kafka's name for the event in this release.
             name: &'static str,
-            /// Whether the event is only bookkeeping, such as an ISR change notification or a received response.
+            /// Whether the controller event is only bookkeeping, such as an ISR change notification or a received
+            /// response.
             routine: bool,
         },
         /// The controller saw brokers start or fail.
         BrokersChanged {
-            /// The controller event that triggered the check for changed brokers, by its name in this release.
+            /// The name, in this Kafka release, of the controller event that made the controller check for changed
+            /// brokers.
             event: &'static str,
             /// The brokers that started.
             started: Vec<BrokerId>,
@@ -144,7 +146,8 @@ notes! {
             led_elsewhere: usize,
             /// The number of partitions that prefer this broker.
             preferred_of: usize,
-            /// `leader.imbalance.per.broker.percentage`: a higher imbalance triggers preferred leader elections.
+            /// The setting `leader.imbalance.per.broker.percentage`. An imbalance above this percentage triggers
+            /// preferred leader elections.
             allowed_percentage: u32,
         },
         /// The controller could not elect a leader for a partition.
@@ -174,7 +177,8 @@ notes! {
             api: ApiKey,
             /// The broker that the request was sent to.
             to: BrokerId,
-            /// The partitions in the request, each with its leader and leader epoch, except in StopReplica.
+            /// The partitions in the control request, each with its leader and leader epoch. For StopReplica the leader
+            /// and epoch are `None`.
             partitions: Vec<(TopicPartition, Option<(BrokerId, LeaderEpoch)>)>,
         },
     }

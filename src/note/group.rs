@@ -22,7 +22,8 @@ notes! {
         MemberRemoved {
             /// The member id.
             member: Arc<str>,
-            /// True if the member did not send JoinGroup or SyncGroup in time; false if its session expired.
+            /// True if the member was removed because it did not send JoinGroup or SyncGroup in time. False if it was
+            /// removed because its session expired.
             late: bool,
         },
         /// A rebalance started: the members must rejoin.

@@ -62,7 +62,8 @@ pub enum Note {
     Transaction(Arc<str>, TransactionNote),
     /// An event of a producer, a consumer or an admin client.
     Client(ClientNote),
-    /// A release-dependent rule decided an outcome that no other event reports.
+    /// Reports that behaviour which differs between Kafka releases (a rule) decided an outcome. Used if no other event
+    /// names the rule.
     Ruled(Decided),
 }
 
@@ -83,7 +84,8 @@ impl Note {
         }
     }
 
-    /// Returns the fields of the event. They exclude its subject: the partition, the group or the transactional id.
+    /// Returns the fields of the reported event, without the partition, group or transactional id that the event is
+    /// about.
     pub fn fields(&self, naming: &Naming<'_>) -> Fields {
         match self {
             Note::Replica(_, note) => note.fields(naming),

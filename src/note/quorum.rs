@@ -24,7 +24,7 @@ notes! {
         },
         /// This node stopped being the active controller.
         Resigned,
-        /// This node is the leader, and the voter set in the metadata log changed.
+        /// The voter set in the metadata log changed while this node is the quorum leader.
         VotersChanged {
             /// All voters of the new voter set.
             voters: Vec<BrokerId>,

@@ -31,13 +31,15 @@ notes! {
             /// The replica's high watermark.
             high_watermark: Offset,
         },
-        /// The controller named the leader that the replica already follows, and the replica did nothing.
+        /// The controller sent a follower the same leader that it already follows, and the follower skipped the
+        /// become-follower transition.
         KeptFollowing {
             /// The leader's new epoch.
             epoch: LeaderEpoch,
             /// The unchanged leader.
             leader: BrokerId,
-            /// The behaviour that the release-dependent rule `same-leader` selected.
+            /// The value of the release-dependent rule `same-leader`, which decides whether a follower skips the
+            /// become-follower transition if its leader is unchanged.
             decided: Decided,
         },
         /// The replica rejected a control request.
@@ -47,7 +49,8 @@ notes! {
             /// The error that the replica returned.
             error: KafkaError,
         },
-        /// The controller named no leader, or one that is not known to be live. The replica only logs this.
+        /// The controller sent the replica a partition state without a leader, or with a leader that is not known to be
+        /// alive. The broker only logs this.
         LeaderUnavailable {
             /// The leader epoch in the request.
             epoch: LeaderEpoch,
@@ -79,7 +82,8 @@ notes! {
             /// The ISR members that the leader did not wait for, because they are not assigned to the partition any
             /// more.
             forgotten: Vec<BrokerId>,
-            /// The behaviour selected by the rule `leaving-members`, if the ISR has unassigned members.
+            /// The value of the release-dependent rule `leaving-members`, which decides whether the high watermark
+            /// waits for ISR members that are not assigned replicas. `None` if the ISR has no such members.
             decided: Option<Decided>,
         },
         /// The replica's log start offset advanced. The records below it are deleted.
@@ -90,8 +94,8 @@ notes! {
             to: Offset,
             /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
-            /// The behaviour selected by the rule `deletion-policy`, if the deletion violates the topic's cleanup
-            /// policy.
+            /// The value of the release-dependent rule `deletion-policy`, which decides when DeleteRecords checks
+            /// `cleanup.policy`. Set only if the deletion violates the topic's cleanup policy.
             decided: Option<Decided>,
         },
         /// The leader rejected a DeleteRecords request.
@@ -121,7 +125,8 @@ notes! {
         FetcherEnded {
             /// The leader that the thread fetched from.
             leader: BrokerId,
-            /// The behaviour that the release-dependent rule `batch-below-start` selected.
+            /// The value of the release-dependent rule `batch-below-start`, which decides what a follower does with a
+            /// batch that starts below its log start offset.
             decided: Decided,
         },
         /// The follower requested the end offset of a leader epoch from its leader (OffsetsForLeaderEpoch).
@@ -157,7 +162,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The proposed ISR.
             to: Vec<BrokerId>,
-            /// The behaviour that the release-dependent rule `isr-writer` selected.
+            /// The value of the release-dependent rule `isr-writer`, which decides whether the leader or the controller
+            /// writes an ISR change.
             decided: Decided,
         },
         /// The ISR lost members.
@@ -173,7 +179,7 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// The behaviour that the release-dependent rule `isr-admission` selected.
+            /// The value of the release-dependent rule `isr-admission`, which decides when a follower may join the ISR.
             decided: Decided,
         },
         /// The leader's ISR change was rejected ("Cached zkVersion not equal", INVALID_UPDATE_VERSION,
@@ -215,7 +221,8 @@ notes! {
             replica: BrokerId,
             /// The offset at which the follower's log diverges from the leader's log.
             end_offset: Offset,
-            /// The behaviour that the release-dependent rule `diverging-fetch` selected.
+            /// The value of the release-dependent rule `diverging-fetch`, which decides whether the leader records the
+            /// fetch offset of a diverged follower as its log end offset.
             decided: Decided,
         },
         /// The leader rejected this follower's fetch.

@@ -20,7 +20,8 @@ notes! {
         TakenOver,
         /// The open transaction exceeded its timeout.
         TimedOut,
-        /// A state change stays pending forever: no producer can use the transactional id until its coordinator moves.
+        /// A transaction state change stays pending forever. No producer can use the transactional id until another
+        /// broker becomes its coordinator.
         Blocked,
         /// The transactional id expired because it was unused for a long time.
         Expired,

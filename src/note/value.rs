@@ -27,9 +27,9 @@ pub enum Value {
     Nothing,
     /// A boolean.
     Flag(bool),
-    /// A number: an id, an offset, an epoch.
+    /// A numeric field of a reported event, such as an id, an offset or an epoch.
     Number(i64),
-    /// A name, or a sentence.
+    /// A text field of a reported event, such as a name or a sentence.
     Text(Arc<str>),
     /// A list of values.
     List(Vec<Value>),
@@ -40,8 +40,8 @@ pub enum Value {
 /// Values with their names, in the order in which the reported event declares its fields.
 pub type Fields = Vec<(&'static str, Value)>;
 
-/// The context for naming values: the names of errors and APIs depend on the release, and node names on the simulated
-/// cluster.
+/// What is needed to print names in the fields of an event. The names of errors and APIs depend on the Kafka release,
+/// and the names of nodes depend on the simulated cluster.
 pub struct Naming<'a> {
     /// The release of the node that reported the event.
     pub era: &'a Era,
@@ -51,7 +51,7 @@ pub struct Naming<'a> {
 
 /// A type that can be converted to the [`Value`] of a field of a reported event.
 pub trait AsValue {
-    /// Converts this to a [`Value`].
+    /// Converts this field of a reported event to a generic [`Value`].
     fn value(&self, naming: &Naming<'_>) -> Value;
 }
 

@@ -67,7 +67,7 @@ pub struct RuleValue {
     pub name: &'static str,
     /// The KIP or KAFKA number that introduced this behaviour, or that ended it ("before KIP-101").
     pub source: &'static str,
-    /// A sentence that describes the behaviour.
+    /// A sentence that describes this behaviour of Kafka, for reports and documentation.
     pub about: &'static str,
     /// The releases that have this behaviour. Empty for a design that was never released.
     pub ranges: &'static [ReleaseRange],
@@ -75,7 +75,7 @@ pub struct RuleValue {
 
 impl RuleValue {
     /// Returns the KIP or KAFKA number that introduced this behaviour. Returns `None` if `source` does not start with
-    /// such a number, as for an original behaviour or an unreleased design.
+    /// such a number, for example because Kafka had the behaviour from the start or never released it.
     pub fn brought_by(&self) -> Option<&'static str> {
         ["KIP-", "KAFKA-"].iter().any(|kind| self.source.starts_with(kind)).then_some(self.source)
     }

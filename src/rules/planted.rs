@@ -158,322 +158,368 @@ impl Planted {
         self != Planted::None
     }
 
-    /// Returns whether a broker accepts a control request although it has seen a newer controller epoch.
+    /// Returns whether this deliberately injected bug is active: a broker accepts a control request although it has
+    /// seen a newer controller epoch.
     pub fn accepts_old_controllers(self) -> bool {
         self == Planted::OldControllerAccepted
     }
 
-    /// Returns whether a broker accepts a control request that is meant for its previous incarnation.
+    /// Returns whether this deliberately injected bug is active: a broker accepts a control request that is meant for
+    /// its previous incarnation.
     pub fn accepts_for_a_former_life(self) -> bool {
         self == Planted::FormerLifeAccepted
     }
 
-    /// Returns whether a replica accepts a LeaderAndIsr request although it has a newer leader epoch.
+    /// Returns whether this deliberately injected bug is active: a replica accepts a LeaderAndIsr request although it
+    /// has a newer leader epoch.
     pub fn accepts_old_leader_epochs(self) -> bool {
         self == Planted::OldLeaderEpochAccepted
     }
 
-    /// Returns whether a replica accepts a StopReplica request although it has a newer leader epoch.
+    /// Returns whether this deliberately injected bug is active: a replica accepts a StopReplica request although it
+    /// has a newer leader epoch.
     pub fn accepts_late_stops(self) -> bool {
         self == Planted::LateStopAccepted
     }
 
-    /// Returns whether a replica checks neither the leader epoch of a request nor its own role.
+    /// Returns whether this deliberately injected bug is active: a replica checks neither the leader epoch of a request
+    /// nor its own role.
     pub fn serves_anybody(self) -> bool {
         self == Planted::ServesAnybody
     }
 
-    /// Returns whether a single ISR member is enough to advance the high watermark.
+    /// Returns whether this deliberately injected bug is active: a single ISR member is enough to advance the high
+    /// watermark.
     pub fn takes_the_highest_end(self) -> bool {
         self == Planted::HighWatermarkOfTheFastest
     }
 
-    /// Returns whether the high watermark ignores ISR members that have not fetched yet.
+    /// Returns whether this deliberately injected bug is active: the high watermark ignores ISR members that have not
+    /// fetched yet.
     pub fn ignores_the_silent(self) -> bool {
         self == Planted::SilentFollowerIgnored
     }
 
-    /// Returns whether the high watermark ignores replicas that a pending change adds to the ISR.
+    /// Returns whether this deliberately injected bug is active: the high watermark ignores replicas that a pending
+    /// change adds to the ISR.
     pub fn waits_for_the_committed_alone(self) -> bool {
         self == Planted::CommittedIsrAlone
     }
 
-    /// Returns whether a leader may lower its high watermark.
+    /// Returns whether this deliberately injected bug is active: a leader may lower its high watermark.
     pub fn lets_high_watermark_fall(self) -> bool {
         self == Planted::HighWatermarkFalls
     }
 
-    /// Returns whether a follower joins the ISR regardless of its log end offset.
+    /// Returns whether this deliberately injected bug is active: a follower joins the ISR regardless of its log end
+    /// offset.
     pub fn admits_anybody(self) -> bool {
         self == Planted::AdmitsAnybody
     }
 
-    /// Returns whether a follower may join the ISR before it reaches the start offset of the leader's epoch.
+    /// Returns whether this deliberately injected bug is active: a follower may join the ISR before it reaches the
+    /// start offset of the leader's epoch.
     pub fn ignores_the_epoch_start(self) -> bool {
         self == Planted::EpochStartIgnored
     }
 
-    /// Returns whether a follower may join the ISR although its broker is offline.
+    /// Returns whether this deliberately injected bug is active: a follower may join the ISR although its broker is
+    /// offline.
     pub fn admits_the_dead(self) -> bool {
         self == Planted::DeadFollowerAdmitted
     }
 
-    /// Returns whether lagging followers stay in the ISR.
+    /// Returns whether this deliberately injected bug is active: lagging followers stay in the ISR.
     pub fn keeps_laggards(self) -> bool {
         self == Planted::LaggardStays
     }
 
-    /// Returns whether the controller accepts and writes an ISR change without checking versions and epochs.
+    /// Returns whether this deliberately injected bug is active: the controller accepts and writes an ISR change
+    /// without checking versions and epochs.
     pub fn writes_isr_over_any_version(self) -> bool {
         self == Planted::IsrOverAnyVersion
     }
 
-    /// Returns whether a leader acknowledges `acks=all` without waiting for replication.
+    /// Returns whether this deliberately injected bug is active: a leader acknowledges `acks=all` without waiting for
+    /// replication.
     pub fn acknowledges_at_once(self) -> bool {
         self == Planted::AckedAtOnce
     }
 
-    /// Returns whether `acks=all` waits only until the high watermark reaches the base offset of the batch.
+    /// Returns whether this deliberately injected bug is active: `acks=all` waits only until the high watermark reaches
+    /// the base offset of the batch.
     pub fn acknowledges_one_short(self) -> bool {
         self == Planted::AckedOneShort
     }
 
-    /// Returns whether delayed produce requests succeed when the leader loses leadership.
+    /// Returns whether this deliberately injected bug is active: delayed produce requests succeed when the leader loses
+    /// leadership.
     pub fn acknowledges_when_deposed(self) -> bool {
         self == Planted::DeposedAcknowledges
     }
 
-    /// Returns whether a leader treats `min.insync.replicas` as 1.
+    /// Returns whether this deliberately injected bug is active: a leader treats `min.insync.replicas` as 1.
     pub fn ignores_the_minimum(self) -> bool {
         self == Planted::MinimumIgnored
     }
 
-    /// Returns whether the `min.insync.replicas` check counts every assigned replica as in sync.
+    /// Returns whether this deliberately injected bug is active: the `min.insync.replicas` check counts every assigned
+    /// replica as in sync.
     pub fn counts_all_replicas(self) -> bool {
         self == Planted::MinimumOverReplicas
     }
 
-    /// Returns whether a leader appends a batch before it rejects it for `min.insync.replicas`.
+    /// Returns whether this deliberately injected bug is active: a leader appends a batch before it rejects it for
+    /// `min.insync.replicas`.
     pub fn refuses_after_the_append(self) -> bool {
         self == Planted::MinimumAfterAppend
     }
 
-    /// Whether consumers read beyond the high watermark.
+    /// Returns whether this deliberately injected bug is active: consumers read beyond the high watermark.
     pub fn lets_consumers_read_ahead(self) -> bool {
         self == Planted::ConsumerReadsAhead
     }
 
-    /// Returns whether ListOffsets gives clients the log end offset, as it does followers.
+    /// Returns whether this deliberately injected bug is active: ListOffsets gives clients the log end offset, as it
+    /// does followers.
     pub fn lists_the_log_end(self) -> bool {
         self == Planted::ListsLogEnd
     }
 
-    /// Returns whether a leader skips the check for a diverging follower log.
+    /// Returns whether this deliberately injected bug is active: a leader skips the check for a diverging follower log.
     pub fn misses_divergence(self) -> bool {
         self == Planted::DivergenceUnnoticed
     }
 
-    /// Returns whether a leader reports its log end offset as the end of every epoch.
+    /// Returns whether this deliberately injected bug is active: a leader reports its log end offset as the end of
+    /// every epoch.
     pub fn ends_epochs_at_the_log_end(self) -> bool {
         self == Planted::EpochEndsAtLogEnd
     }
 
-    /// Returns whether a leader counts the records in a fetch response as already replicated.
+    /// Returns whether this deliberately injected bug is active: a leader counts the records in a fetch response as
+    /// already replicated.
     pub fn counts_what_is_sent(self) -> bool {
         self == Planted::SentCountsAsFetched
     }
 
-    /// Returns whether a leader never lowers the log end offset that it has recorded for a follower.
+    /// Returns whether this deliberately injected bug is active: a leader never lowers the log end offset that it has
+    /// recorded for a follower.
     pub fn keeps_the_highest_position(self) -> bool {
         self == Planted::PositionNeverFalls
     }
 
-    /// Returns whether a follower skips truncation, and keeps records that its leader does not have.
+    /// Returns whether this deliberately injected bug is active: a follower skips truncation, and keeps records that
+    /// its leader does not have.
     pub fn leaves_out_the_cut(self) -> bool {
         self == Planted::CutLeftOut
     }
 
-    /// Returns whether a follower truncates to its high watermark, regardless of the leader's response.
+    /// Returns whether this deliberately injected bug is active: a follower truncates to its high watermark, regardless
+    /// of the leader's response.
     pub fn cuts_at_the_high_watermark(self) -> bool {
         self == Planted::CutAtHighWatermark
     }
 
-    /// Returns whether a follower truncates to an offset that is one too high.
+    /// Returns whether this deliberately injected bug is active: a follower truncates to an offset that is one too
+    /// high.
     pub fn cuts_one_short(self) -> bool {
         self == Planted::CutOneShort
     }
 
-    /// Returns whether truncation keeps the leader epoch cache entries of the removed records.
+    /// Returns whether this deliberately injected bug is active: truncation keeps the leader epoch cache entries of the
+    /// removed records.
     pub fn leaves_epochs(self) -> bool {
         self == Planted::CutLeavesEpochs
     }
 
-    /// Returns whether a new leader leaves its leader epoch cache unchanged.
+    /// Returns whether this deliberately injected bug is active: a new leader leaves its leader epoch cache unchanged.
     pub fn enters_no_epoch(self) -> bool {
         self == Planted::LeaderNotesNoEpoch
     }
 
-    /// Returns whether a follower's high watermark may exceed its log end offset.
+    /// Returns whether this deliberately injected bug is active: a follower's high watermark may exceed its log end
+    /// offset.
     pub fn takes_any_high_watermark(self) -> bool {
         self == Planted::HighWatermarkUnbounded
     }
 
-    /// Returns whether a follower never updates its high watermark.
+    /// Returns whether this deliberately injected bug is active: a follower never updates its high watermark.
     pub fn learns_no_high_watermark(self) -> bool {
         self == Planted::HighWatermarkNotLearnt
     }
 
-    /// Returns whether a read skips the first batch of the newest segment.
+    /// Returns whether this deliberately injected bug is active: a read skips the first batch of the newest segment.
     pub fn skips_the_first_of_a_segment(self) -> bool {
         self == Planted::SegmentBeginsLate
     }
 
-    /// Returns whether a log flush skips flushing the files.
+    /// Returns whether this deliberately injected bug is active: a log flush skips flushing the files.
     pub fn flushes_nothing(self) -> bool {
         self == Planted::RollsUnflushed
     }
 
-    /// Returns whether a clean election checks only that a replica is live, not that it is in the ISR.
+    /// Returns whether this deliberately injected bug is active: a clean election checks only that a replica is live,
+    /// not that it is in the ISR.
     pub fn elects_outsiders(self) -> bool {
         self == Planted::OutsiderElected
     }
 
-    /// Whether an unclean election is always allowed.
+    /// Returns whether this deliberately injected bug is active: an unclean election is always allowed.
     pub fn elects_uncleanly(self) -> bool {
         self == Planted::UncleanAlthoughOff
     }
 
-    /// Returns whether a new leader keeps the leader epoch of the previous leader.
+    /// Returns whether this deliberately injected bug is active: a new leader keeps the leader epoch of the previous
+    /// leader.
     pub fn keeps_the_epoch(self) -> bool {
         self == Planted::EpochNotRaised
     }
 
-    /// Returns whether a controller writes to ZooKeeper unconditionally, even after another controller has replaced it.
+    /// Returns whether this deliberately injected bug is active: a controller writes to ZooKeeper unconditionally, even
+    /// after another controller has replaced it.
     pub fn writes_unguarded(self) -> bool {
         self == Planted::DeposedWrites
     }
 
-    /// Returns whether a reassignment completes without waiting for the target replicas.
+    /// Returns whether this deliberately injected bug is active: a reassignment completes without waiting for the
+    /// target replicas.
     pub fn completes_reassignments_at_once(self) -> bool {
         self == Planted::ReassignedAtOnce
     }
 
-    /// Returns whether a produce request without a response counts as acknowledged.
+    /// Returns whether this deliberately injected bug is active: a produce request without a response counts as
+    /// acknowledged.
     pub fn takes_silence_for_success(self) -> bool {
         self == Planted::LostTakenForAcked
     }
 
-    /// Returns whether a producer puts a retried batch at the back of its queue.
+    /// Returns whether this deliberately injected bug is active: a producer puts a retried batch at the back of its
+    /// queue.
     pub fn queues_retries_last(self) -> bool {
         self == Planted::RetryGoesLast
     }
 
-    /// Returns whether a producer reports every error response as a definite failure.
+    /// Returns whether this deliberately injected bug is active: a producer reports every error response as a definite
+    /// failure.
     pub fn calls_every_refusal_definite(self) -> bool {
         self == Planted::OpenCalledDefinite
     }
 
-    /// Returns whether a consumer skips one record after the batch that ends before offset `next`.
+    /// Returns whether this deliberately injected bug is active: a consumer skips one record after the batch that ends
+    /// before offset `next`.
     pub fn skips_a_record(self, next: Offset) -> bool {
         self == Planted::PositionAhead && next.0 % 10 == 7
     }
 
-    /// Returns whether a consumer treats every fetch error as OFFSET_OUT_OF_RANGE.
+    /// Returns whether this deliberately injected bug is active: a consumer treats every fetch error as
+    /// OFFSET_OUT_OF_RANGE.
     pub fn resets_on_any_refusal(self) -> bool {
         self == Planted::ResetToStart
     }
 
-    /// Returns whether a leader appends each produced batch twice.
+    /// Returns whether this deliberately injected bug is active: a leader appends each produced batch twice.
     pub fn appends_twice(self) -> bool {
         self == Planted::AppendedTwice
     }
 
-    /// Returns whether log recovery treats the last valid batch as corrupt.
+    /// Returns whether this deliberately injected bug is active: log recovery treats the last valid batch as corrupt.
     pub fn recovers_one_short(self) -> bool {
         self == Planted::RecoveryCutsOneMore
     }
 
-    /// Returns whether a follower never updates its log start offset.
+    /// Returns whether this deliberately injected bug is active: a follower never updates its log start offset.
     pub fn learns_no_log_start(self) -> bool {
         self == Planted::LogStartNotLearnt
     }
 
-    /// Returns whether DeleteRecords deletes one record too many.
+    /// Returns whether this deliberately injected bug is active: DeleteRecords deletes one record too many.
     pub fn deletes_one_more(self) -> bool {
         self == Planted::DeletesOneMore
     }
 
-    /// Returns whether a replica deletes one segment more than the log start offset allows.
+    /// Returns whether this deliberately injected bug is active: a replica deletes one segment more than the log start
+    /// offset allows.
     pub fn deletes_early(self) -> bool {
         self == Planted::SegmentGoesEarly
     }
 
-    /// Returns whether a delayed produce request waits until it times out.
+    /// Returns whether this deliberately injected bug is active: a delayed produce request waits until it times out.
     pub fn leaves_produces_waiting(self) -> bool {
         self == Planted::ProducesNotLookedAt
     }
 
-    /// Returns whether the offset in a produce response is one too high.
+    /// Returns whether this deliberately injected bug is active: the offset in a produce response is one too high.
     pub fn answers_the_next_offset(self) -> bool {
         self == Planted::AnswersNextOffset
     }
 
-    /// Returns whether the leader epoch cache is truncated to an offset that is one too high.
+    /// Returns whether this deliberately injected bug is active: the leader epoch cache is truncated to an offset that
+    /// is one too high.
     pub fn trims_epochs_one_short(self) -> bool {
         self == Planted::EpochsTrimmedOneShort
     }
 
-    /// Returns whether a leader sends followers its log end offset as the high watermark.
+    /// Returns whether this deliberately injected bug is active: a leader sends followers its log end offset as the
+    /// high watermark.
     pub fn tells_the_log_end(self) -> bool {
         self == Planted::HighWatermarkToldEarly
     }
 
-    /// Returns whether a leader applies a proposed ISR before it is written.
+    /// Returns whether this deliberately injected bug is active: a leader applies a proposed ISR before it is written.
     pub fn takes_proposals_for_written(self) -> bool {
         self == Planted::IsrBeforeWritten
     }
 
-    /// Returns whether an election skips the check that the replica is online.
+    /// Returns whether this deliberately injected bug is active: an election skips the check that the replica is
+    /// online.
     pub fn elects_the_dead(self) -> bool {
         self == Planted::DeadElected
     }
 
-    /// Returns whether a preferred leader election skips the check that the replica is in the ISR.
+    /// Returns whether this deliberately injected bug is active: a preferred leader election skips the check that the
+    /// replica is in the ISR.
     pub fn prefers_outsiders(self) -> bool {
         self == Planted::PreferredOutsider
     }
 
-    /// Returns whether consumers may read one offset beyond their usual limit, such as the high watermark.
+    /// Returns whether this deliberately injected bug is active: consumers may read one offset beyond their usual
+    /// limit, such as the high watermark.
     pub fn reads_one_beyond(self) -> bool {
         self == Planted::ReadsOneBeyond
     }
 
-    /// Returns whether ListOffsets reports a log start offset that is one too high.
+    /// Returns whether this deliberately injected bug is active: ListOffsets reports a log start offset that is one too
+    /// high.
     pub fn lists_a_late_start(self) -> bool {
         self == Planted::ListsLateStart
     }
 
-    /// Returns whether the high watermark checkpoint contains log end offsets.
+    /// Returns whether this deliberately injected bug is active: the high watermark checkpoint contains log end
+    /// offsets.
     pub fn checkpoints_the_log_end(self) -> bool {
         self == Planted::CheckpointAhead
     }
 
-    /// Returns whether a broker ignores metadata updates for partitions that it already knows.
+    /// Returns whether this deliberately injected bug is active: a broker ignores metadata updates for partitions that
+    /// it already knows.
     pub fn keeps_the_first_leader(self) -> bool {
         self == Planted::MetadataStandsStill
     }
 
-    /// Returns whether a batch that expires in flight counts as acknowledged.
+    /// Returns whether this deliberately injected bug is active: a batch that expires in flight counts as acknowledged.
     pub fn takes_expiry_for_success(self) -> bool {
         self == Planted::ExpiredTakenForAcked
     }
 
-    /// Returns whether a batch that expires in flight is reported as definitely not written.
+    /// Returns whether this deliberately injected bug is active: a batch that expires in flight is reported as
+    /// definitely not written.
     pub fn calls_expiry_definite(self) -> bool {
         self == Planted::ExpiredCalledDefinite
     }
 
-    /// Returns whether a producer skips muting a partition that has a batch in flight.
+    /// Returns whether this deliberately injected bug is active: a producer skips muting a partition that has a batch
+    /// in flight.
     pub fn mutes_nothing(self) -> bool {
         self == Planted::MuteLeftOut
     }

@@ -76,7 +76,8 @@ pub struct TransactionCoordinator {
     writes: WriteQueue<Pending>,
     /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
     failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
-    /// InitProducerId requests that wait for a producer id, keyed by the ticket number of that allocation.
+    /// The InitProducerId requests that wait for a new producer id, keyed by the number that identifies the allocation
+    /// of that id.
     pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
@@ -175,8 +176,8 @@ impl TransactionCoordinator {
 
     /// Queues the CompleteCommit or CompleteAbort record of a transition that `send_markers` started.
     ///
-    /// The transaction's state is not checked again: the partition may have been reloaded since, in the same
-    /// coordinator epoch.
+    /// The transaction's state is not checked again, because the coordinator may have reloaded the partition in the
+    /// meantime, in the same coordinator epoch.
     fn store_completion(&mut self, id: &Name, epoch: LeaderEpoch, next: TransitMetadata) {
         if let Some(metadata) = self.ids.get_mut(id) {
             metadata.pending = Some(next.state);
@@ -245,13 +246,15 @@ impl TransactionCoordinator {
                 let fences = matches!(response, PendingResponse::Successor(_) | PendingResponse::NoResponse)
                     && next.state == TransactionState::PrepareAbort;
                 if fences && self.era.rules.coordinators_abort.raises_before_writing(next.client_version) {
-                    // No producer was given the bumped epoch, so the next attempt to fence the producer reuses it.
+                    // No producer was given the bumped producer epoch, so the coordinator's next attempt to fence the
+                    // producer reuses that epoch.
                     (metadata.now.producer, metadata.has_failed_fence) = (next.producer, true);
                 }
                 let completes =
                     matches!(next.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort);
                 if completes && error == KafkaError::CoordinatorNotAvailable {
-                    // All markers are written, so the completion cannot be undone: its append is retried.
+                    // All transaction markers are written, so the transaction must complete. The coordinator retries
+                    // the failed append of the CompleteCommit or CompleteAbort record.
                     metadata.pending = Some(next.state);
                     self.failed_completions.push((id, epoch, next));
                     return self.timers.set(Task::RetryCompletions, env.now + self.config.request_timeout);

@@ -26,9 +26,9 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// How long loading a `__transaction_state` partition takes. Kafka loads on a separate thread and must connect to other
-/// brokers before it sends markers, so by then those brokers have learnt of the same leader election. The leader epochs
-/// of markers in recordings of real clusters show this.
+/// How long loading a `__transaction_state` partition takes. Kafka loads on a separate thread, and must connect to
+/// other brokers before it sends transaction markers. By then those brokers have learnt of the same leader election, as
+/// the leader epochs of markers in recordings of real clusters show.
 const LOADING: Micros = Micros::from_millis(5);
 
 impl TransactionCoordinator {

@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The leader of a partition, according to the coordinator's metadata cache.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Leads {
-    /// The broker at this node is the leader.
+    /// The partition's leader is the broker at this network address.
     At(NodeId),
     /// The partition currently has no leader.
     Nobody,
@@ -45,7 +45,8 @@ struct PendingMarkers {
     end: EndOfTransaction,
     /// The partitions that have not acknowledged their marker.
     left: BTreeSet<TopicPartition>,
-    /// The unacknowledged partitions for which no request is in flight.
+    /// The partitions that have not acknowledged their transaction marker, and for which no WriteTxnMarkers request is
+    /// in flight.
     queued: BTreeSet<TopicPartition>,
 }
 
@@ -76,7 +77,8 @@ impl Markers {
         self.pending.get(id).into_iter().flat_map(|pending| pending.left.iter().copied())
     }
 
-    /// Returns whether a marker is queued, or a transaction with no markers left is waiting to be completed.
+    /// Returns whether the coordinator has work to do: a transaction marker is queued, or a transaction has no markers
+    /// left to write and must be completed.
     pub fn is_waiting(&self) -> bool {
         self.pending.values().any(|pending| !pending.queued.is_empty() || pending.left.is_empty())
     }
@@ -140,7 +142,8 @@ impl Markers {
         for (place, ((id, epoch), marker)) in told.iter().zip(&request.markers).enumerate() {
             let Some(pending) = self.pending.get_mut(id) else { continue };
             if pending.end.coordinator_epoch != *epoch {
-                // The response is from an older coordinator epoch: this broker lost the id's partition and regained it.
+                // The WriteTxnMarkers response is from an older coordinator epoch. This broker lost the transactional
+                // id's `__transaction_state` partition and regained it.
                 if rule.forgets(pending.end.coordinator_epoch, *epoch) {
                     self.pending.remove(id);
                 }

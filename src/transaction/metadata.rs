@@ -11,10 +11,11 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::collections::BTreeSet;
 
-/// The producer epoch of a transactional id that has no producer yet. As the value of `last_epoch`, it means that no
-/// retry with a previous epoch is accepted.
+/// The producer epoch of a transactional id that has no producer yet. In the field `last_epoch`, which holds the
+/// previous producer epoch, it means that the coordinator accepts no retry with a previous epoch.
 pub const NO_EPOCH: i16 = -1;
-/// The highest epoch that a producer is given. The epoch above it is reserved for fencing that producer.
+/// The maximum epoch that the coordinator gives to a producer. The one epoch above it is reserved for fencing that
+/// producer.
 const LAST_EPOCH: i16 = i16::MAX - 1;
 
 /// Whether a transaction log record includes the previous and the next producer id (KAFKA-20310).
@@ -26,7 +27,8 @@ const WRITES_ADJACENT_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Rele
 pub struct TransitMetadata {
     /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// The previous producer epoch, if the producer was using it: a retried request with that epoch is accepted.
+    /// The producer epoch before the latest bump, if the producer was using that epoch. The coordinator accepts a
+    /// retried request that still has it.
     pub last_epoch: i16,
     /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
@@ -64,7 +66,8 @@ pub struct Ending {
     pub producer: ProducerIdAndEpoch,
     /// True to commit, false to abort.
     pub committed: bool,
-    /// Whether the producer sent the request. If not, the coordinator aborts for a new producer or after a timeout.
+    /// Whether the producer itself requested the end of the transaction. If false, the coordinator is aborting the
+    /// transaction because a new producer has started or the transaction has timed out.
     pub by_producer: bool,
     /// Whether the producer epoch is bumped after every transaction (`transaction.version` 2).
     pub bumps: bool,
@@ -316,7 +319,8 @@ impl TransactionMetadata {
             // epoch to the one in the request.
             busy?;
         }
-        // If each transaction has its own epoch, a request with the previous epoch is a retry.
+        // With `transaction.version` 2 each transaction has its own producer epoch, so an EndTxn request with the
+        // previous epoch is a retry.
         let has_own_epochs = bumps && by_producer;
         let rotated =
             has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
@@ -352,8 +356,8 @@ impl TransactionMetadata {
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
-            // The coordinator aborts on its own initiative. No producer was given the bumped epoch, so no retry is
-            // valid.
+            // The coordinator aborts the transaction on its own initiative. No producer was given the bumped epoch, so
+            // no request is accepted as a retry.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             // The commit marker would need an epoch above the maximum, so Kafka throws an exception.
             true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
@@ -532,7 +536,7 @@ mod tests {
         assert_eq!(end(&known(Ongoing, 2), 2, false), Err(KafkaError::ProducerFenced));
         assert_eq!(end(&known(CompleteCommit, 2), 2, true), Ok(Ended::Already((7, 3))));
         assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(KafkaError::InvalidTxnState));
-        // No partition was added since the commit, and the producer aborts to get a new epoch.
+        // No partition was added after the commit, and the producer sends an abort to get a new producer epoch.
         assert!(matches!(end(&known(CompleteCommit, 2), 3, false), Ok(Ended::Prepare(_))));
         // The first transaction of a transactional id ends before any partition was added.
         assert!(matches!(end(&known(Empty, 0), 3, false), Ok(Ended::Prepare(_))));

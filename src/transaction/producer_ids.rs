@@ -19,7 +19,8 @@ use std::ops::Range;
 /// The requester of a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Wanted {
-    /// A producer without a transactional id. The response carries the new id and this epoch.
+    /// A producer without a transactional id requests the producer id. The InitProducerId response carries the new id
+    /// and this producer epoch.
     ByProducer(ReplyTo, i16),
     /// The transaction coordinator requests the producer id. The number identifies the request that needs it.
     ByCoordinator(u64),
@@ -31,12 +32,13 @@ pub(crate) struct ProducerIds {
     free: Range<i64>,
     /// The requests that wait for a producer id, oldest first.
     waiting: Vec<Wanted>,
-    /// Whether [`ProducerIds::take`] has found the block of producer ids empty since the last attempt to allocate a
-    /// block completed.
+    /// Whether [`ProducerIds::take`] needed a producer id and found none left. The flag is cleared when an attempt to
+    /// allocate a new block of ids completes.
     was_empty: bool,
     /// When the outstanding request for a block of producer ids was sent to ZooKeeper or the controller.
     requested_at: Option<Time>,
-    /// The time of the last request for a producer id, or of the last result of allocating a block.
+    /// The time of the most recent of these events: a request for a producer id, or the result of allocating a block of
+    /// ids.
     last_event_at: Time,
     /// The allocated producer ids, or errors, that the transaction coordinator has not collected yet, each with the
     /// number of its request.
@@ -75,8 +77,8 @@ impl ProducerIds {
         std::mem::take(&mut self.for_coordinator)
     }
 
-    /// Returns whether the broker must request a new block of producer ids. Returns true only once until the result
-    /// arrives.
+    /// Returns whether the broker must request a new block of producer ids. After it has returned true, it returns
+    /// false until the result of that request arrives.
     pub(crate) fn take_wish(&mut self) -> bool {
         let wants = (self.was_empty || !self.waiting.is_empty()) && self.requested_at.is_none();
         if wants {
@@ -85,8 +87,8 @@ impl ProducerIds {
         wants
     }
 
-    /// Returns when the requests that wait for a producer id time out. Requests that arrive after that wait for the
-    /// next timeout.
+    /// Returns the time at which the requests that wait for a producer id time out. A request that arrives after that
+    /// time waits for the following timeout.
     #[inline]
     pub(crate) fn gives_up_at(&self, timeout: Micros) -> Option<Time> {
         let since = self.requested_at.filter(|_| !self.waiting.is_empty() && timeout > Micros::ZERO)?;

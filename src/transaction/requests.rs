@@ -35,7 +35,8 @@ const OTHERS_FENCED_SINCE: i16 = 2;
 /// The first version of AddPartitionsToTxn that supports TRANSACTION_ABORTABLE.
 const ABORTABLE_SINCE: i16 = 5;
 
-/// Whether a request that adds partitions is checked for a pending transition before its producer id and epoch.
+/// Whether the transaction coordinator checks for a pending state transition before it checks the producer id and
+/// epoch, when a request adds partitions to a transaction.
 const CHECKS_PENDING_FIRST: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// What a request adds to a transaction. This determines the type of the response.

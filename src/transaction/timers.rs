@@ -36,8 +36,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Runs the periodic tasks of a coordinator that has no source of producer ids. A timed-out transaction whose abort
-    /// needs a new producer id stays open.
+    /// Runs the transaction coordinator's periodic tasks without access to new producer ids. A timed-out transaction
+    /// whose abort needs a new producer id stays open.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         self.run_tasks(&mut ProducerIds::default(), env);
     }

@@ -1,5 +1,5 @@
-//! A follower adopts the leader's log start offset from every successful response, and cannot adopt one beyond its own
-//! log end.
+//! A follower adopts the leader's log start offset from every successful fetch response. It cannot adopt a log start
+//! offset that is beyond its own log end offset.
 //!
 //! Leaders detect divergence from 2.7, but followers request the check only from 2.8.
 
@@ -24,7 +24,8 @@ rule! {
 }
 
 impl DivergenceBelowStart {
-    /// Returns whether the leader rejects a fetch below its log start offset.
+    /// Returns whether the leader responds with OFFSET_OUT_OF_RANGE to a fetch below its log start offset. `diverges`
+    /// is whether the follower's log has diverged.
     pub fn refuses(self, diverges: bool) -> bool {
         !diverges || self == DivergenceBelowStart::OutOfRange
     }

@@ -15,7 +15,8 @@ rule! {
 }
 
 impl EmptyTransaction {
-    /// Returns whether a marker without preceding records counts as a transaction.
+    /// Returns whether a leader counts a transaction marker as a transaction even if the transaction has no records in
+    /// the partition.
     pub fn counts(self) -> bool {
         self == EmptyTransaction::Counts
     }

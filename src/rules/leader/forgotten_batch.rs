@@ -1,5 +1,5 @@
-//! A leader that has loaded its producer state from a snapshot remembers only the last batch of each producer, so a
-//! retried batch can be older than that.
+//! A leader that has loaded its producer state from a snapshot remembers only the last batch of each producer. A
+//! producer can therefore retry a batch that the leader does not remember.
 
 use crate::era::Release;
 

@@ -1,7 +1,7 @@
 //! An `acks=all` produce request can time out if the leader does not recompute the high watermark after an ISR shrink.
 //!
-//! A fetch recomputes it only if the follower's position moves. Once all remaining members have every record, only the
-//! next append does.
+//! A follower's fetch makes the leader recompute the high watermark only if the follower's position moves. Once all
+//! remaining ISR members have every record, that needs another append.
 
 use crate::era::Release;
 

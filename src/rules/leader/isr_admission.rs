@@ -44,8 +44,9 @@ mod tests {
 
     #[test]
     fn the_high_watermark_of_a_new_leader_admits_too_many() {
-        // Columns: follower's log end, high watermark, epoch start, results for `at-high-watermark` and
-        // `at-epoch-start`.
+        // Test table columns: the follower's log end offset, the high watermark, the start offset of the leader epoch,
+        // and whether the follower joins the ISR under `IsrAdmission::AtHighWatermark` and under
+        // `IsrAdmission::AtEpochStart`.
         for (situation, end, high_watermark, start, by_watermark, by_start) in [
             ("has everything", 5, 3, 5, true, true),
             ("lacks what the last leader committed", 3, 3, 5, true, false),

@@ -31,8 +31,8 @@ impl IsrAnswer {
         }
     }
 
-    /// Returns whether a response removes the queued ISR change. `is_own` is whether the response belongs to that
-    /// change.
+    /// Returns whether an AlterPartition response removes the partition's queued ISR change on the leader. `is_own` is
+    /// whether the response belongs to that change.
     pub fn answer_clears(self, is_own: bool) -> bool {
         match self {
             IsrAnswer::ClearsWhateverIsPending => true,

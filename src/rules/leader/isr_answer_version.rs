@@ -22,7 +22,8 @@ rule! {
 }
 
 impl IsrAnswerVersion {
-    /// Returns whether a leader with version `own` accepts a response with version `answered`.
+    /// Returns whether a leader whose partition state has version `own` accepts an AlterPartition response with version
+    /// `answered`.
     pub fn accepts(self, answered: ZkVersion, own: ZkVersion) -> bool {
         match self {
             IsrAnswerVersion::Newer => answered > own,

@@ -17,10 +17,11 @@ rule! {
 /// How a leader applies a change to its ISR.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum IsrWriteStep {
-    /// Write the state znode, and hold the partition's write lock until ZooKeeper responds. Appends and reads are
-    /// blocked.
+    /// The leader writes the new ISR to the partition's state znode, and holds the partition's write lock until
+    /// ZooKeeper responds. Appends and reads are blocked.
     WriteUnderLock,
-    /// Queue a request to the controller and continue. The change is pending until the response arrives.
+    /// The leader queues an AlterPartition request to the controller and continues. The ISR change is pending until the
+    /// response arrives.
     AskController,
 }
 

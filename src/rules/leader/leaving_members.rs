@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn only_awaited_tracks_unassigned_isr_members() {
-        // Columns: assignment, ISR, result for `forgotten`, result for `awaited`.
+        // Test table columns: assigned replicas, ISR, and the replicas that the leader tracks under
+        // `LeavingMembers::Forgotten` and under `LeavingMembers::Awaited`.
         for (assigned, isr, forgotten, awaited) in [
             (vec![1, 2], vec![1, 2], vec![1, 2], vec![1, 2]),
             (vec![1, 2], vec![1], vec![1, 2], vec![1, 2]),

@@ -21,7 +21,8 @@ rule! {
 }
 
 impl LiveBrokers {
-    /// Turns the received broker list `told` into the list that takes effect. `before` is the previous list.
+    /// Changes `told`, the list of live brokers in an UpdateMetadata request, into the list that the broker uses.
+    /// `before` is the list that the broker used until this request.
     pub fn correct(self, told: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
         match self {
             LiveBrokers::ToldLast => {}
@@ -43,7 +44,8 @@ mod tests {
     #[test]
     fn a_list_replaces_the_one_before() {
         let ids = |ids: &[i32]| ids.iter().map(|id| (BrokerId(*id), NodeId(*id as u16))).collect::<Vec<_>>();
-        // Columns: previous list, received list, result for `told-last`, result for `ever-told`.
+        // Test table columns: the previous list of live brokers, the received list, and the resulting list under
+        // `LiveBrokers::ToldLast` and under `LiveBrokers::EverTold`.
         for (before, told, last, ever) in [
             (vec![], vec![1, 2], vec![1, 2], vec![1, 2]),
             (vec![1, 2, 3], vec![1, 3], vec![1, 3], vec![1, 3, 2]),

@@ -17,12 +17,14 @@ rule! {
 }
 
 impl MarkerMemory {
-    /// Returns whether a marker counts as the producer's last batch.
+    /// Returns whether a broker records a transaction marker in its producer state as if it were the producer's last
+    /// batch.
     pub fn is_like_a_batch(self) -> bool {
         self == MarkerMemory::LikeABatch
     }
 
-    /// Returns whether a marker updates the producer's last timestamp, which delays its expiry.
+    /// Returns whether a transaction marker updates the producer's last timestamp, which delays the expiry of the
+    /// producer's state.
     pub fn counts_as_use(self) -> bool {
         self != MarkerMemory::Nothing
     }

@@ -1,7 +1,7 @@
 //! A follower usually learns one fetch late that its own fetch has advanced the high watermark.
 //!
-//! The leader reads first, and then updates the follower's position. Three releases then put the new offsets into the
-//! response.
+//! The leader reads the log first, and then updates the follower's position. Three releases then put the resulting
+//! offsets into the fetch response.
 //!
 //! Left out: between the two steps, another thread may move the log start offset beyond the records in the response.
 

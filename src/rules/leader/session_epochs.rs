@@ -18,7 +18,7 @@ rule! {
 }
 
 impl SessionEpochs {
-    /// Returns the fields of a requested partition that the fetch session caches.
+    /// Returns the fields of a partition in a Fetch request that the leader caches in the fetch session.
     pub fn remembered(self, asked: FetchPartition) -> FetchPartition {
         match self {
             SessionEpochs::Forgotten => FetchPartition { current_leader_epoch: None, ..asked },

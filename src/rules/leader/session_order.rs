@@ -17,7 +17,8 @@ rule! {
 }
 
 impl SessionOrder {
-    /// Returns whether a partition that appears in a response moves to the end of the session.
+    /// Returns whether a partition that appears in a fetch response moves to the end of the fetch session's partition
+    /// order.
     pub fn goes_last(self, has_records: bool) -> bool {
         match self {
             SessionOrder::Told => true,

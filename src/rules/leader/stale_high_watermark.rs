@@ -18,8 +18,8 @@ rule! {
 }
 
 impl StaleHighWatermark {
-    /// Returns whether the leader responds at once, even without records. `told` is the high watermark that it last
-    /// sent to the follower.
+    /// Returns whether the leader responds to a follower's fetch at once, even without records. `told` is the high
+    /// watermark that the leader last sent to the follower.
     pub fn answers_at_once(self, told: Offset, high_watermark: Offset) -> bool {
         match self {
             StaleHighWatermark::Waits => false,

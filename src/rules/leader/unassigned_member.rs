@@ -17,7 +17,8 @@ rule! {
 }
 
 impl UnassignedMember {
-    /// Returns whether the member is removed from the ISR, or `None` if the check aborts with an exception.
+    /// Returns whether the leader's check for lagging followers removes an ISR member that is not an assigned replica.
+    /// Returns `None` if the check aborts with an exception.
     pub fn leaves(self, lags: bool) -> Option<bool> {
         match self {
             UnassignedMember::LeavesIfLagging => Some(lags),

@@ -22,11 +22,11 @@ rule! {
 /// How a leader responds to a fetch from a broker that is not an assigned replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Stranger {
-    /// Return this error for every partition in the request.
+    /// The leader returns this error for every partition in the Fetch request.
     RefuseAll(KafkaError),
-    /// Return no records for this partition.
+    /// The leader returns no records for the partition of which the fetching broker is not a replica.
     SendNothing,
-    /// Return this error for this partition only.
+    /// The leader returns this error only for the partition of which the fetching broker is not a replica.
     Refuse(KafkaError),
 }
 

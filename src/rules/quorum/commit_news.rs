@@ -20,8 +20,8 @@ rule! {
 }
 
 impl CommitNews {
-    /// Returns whether the leader responds to a fetch although there are no new records. `told` is the high watermark
-    /// in the request, and `committed` is the leader's.
+    /// Returns whether the KRaft leader responds to a fetch of the metadata log although there are no new records.
+    /// `told` is the high watermark in the request, and `committed` is the leader's.
     pub fn answers(self, told: Option<Offset>, committed: Option<Offset>) -> bool {
         self == CommitNews::AtOnce && told < committed
     }

@@ -14,7 +14,8 @@ rule! {
 }
 
 impl DeletedSettings {
-    /// Returns whether deleting a topic keeps the configuration that was set in the same metadata delta.
+    /// Returns whether a KRaft broker keeps a deleted topic's configuration if the configuration and the deletion are
+    /// in the same metadata delta.
     pub fn come_back(self) -> bool {
         self == DeletedSettings::ComeBack
     }

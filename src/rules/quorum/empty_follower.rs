@@ -13,7 +13,8 @@ rule! {
 }
 
 impl EmptyFollower {
-    /// Returns whether an empty replica gets a snapshot even if the leader still has the whole log.
+    /// Returns whether a replica with an empty metadata log gets a snapshot even if the KRaft leader still has the
+    /// whole log.
     pub fn takes_a_snapshot(self) -> bool {
         self == EmptyFollower::TakesASnapshot
     }

@@ -23,7 +23,8 @@ rule! {
 }
 
 impl HeartbeatRetry {
-    /// Returns the delay before the next heartbeat, after `failures` consecutive failures (at least one).
+    /// Returns how long a broker waits before its next heartbeat to the KRaft controller, after `failures` consecutive
+    /// failed heartbeats (at least one).
     pub fn wait(self, failures: u32, interval: Micros, session: Micros) -> Micros {
         match self {
             HeartbeatRetry::Doubles => {

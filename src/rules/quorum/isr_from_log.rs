@@ -1,4 +1,5 @@
-//! A leader that discards a pending ISR change waits for fewer replicas than the controller may elect.
+//! A partition leader that discards a pending ISR change may commit records without waiting for a replica that the
+//! controller can already elect.
 //!
 //! The response to an ISR change can arrive before its record in the metadata log. By the time the leader reads that
 //! record, it may have proposed another ISR member.

@@ -14,7 +14,7 @@ rule! {
 }
 
 impl IsrOrder {
-    /// Puts a proposed ISR in the order of this release.
+    /// Orders the members of a proposed ISR as this release does: by broker id, or with the newest member last.
     pub fn arrange(self, isr: &mut [BrokerId]) {
         if self == IsrOrder::Ascending {
             isr.sort_unstable();

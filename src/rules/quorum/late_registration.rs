@@ -15,7 +15,8 @@ rule! {
 }
 
 impl LateRegistration {
-    /// Returns whether the controller has stopped trying to register, `waited` after its first attempt.
+    /// Returns whether a KRaft controller has stopped trying to register with the active controller. `waited` is the
+    /// time since its first attempt.
     pub fn has_given_up(self, waited: Micros) -> bool {
         self == LateRegistration::GivenUp && waited >= Micros::from_millis(5_000)
     }

@@ -27,8 +27,8 @@ rule! {
 const BASE: u64 = 100;
 
 impl LostElection {
-    /// Returns the backoff after `losses` consecutive lost elections (at least one), or `None` if the candidate waits
-    /// for its election timeout.
+    /// Returns how long a KRaft candidate backs off after `losses` consecutive lost elections (at least one). Returns
+    /// `None` if the candidate waits for its election timeout instead.
     pub fn back_off(self, losses: u32, longest: Micros, mut draw: impl FnMut() -> u64) -> Option<Micros> {
         let doublings = losses.max(1) - 1;
         let longest = longest.millis();

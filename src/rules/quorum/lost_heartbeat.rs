@@ -16,7 +16,8 @@ rule! {
 }
 
 impl LostHeartbeat {
-    /// Returns how long the broker tries to send a heartbeat, and how long it then waits for the response.
+    /// Returns two timeouts for a broker's heartbeat to the KRaft controller: how long the broker tries to send it, and
+    /// how long the broker then waits for the response.
     pub fn limits(self, patience: Micros, session: Micros, socket_timeout: Micros) -> (Micros, Micros) {
         match self {
             LostHeartbeat::RequestTimeout => (session, socket_timeout),

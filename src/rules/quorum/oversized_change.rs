@@ -19,8 +19,9 @@ rule! {
 }
 
 impl OversizedChange {
-    /// Returns whether all records of a request to `api` must fit into one batch. Requests from brokers may use several
-    /// batches, and so may ElectLeaders in releases that do not reject oversized changes.
+    /// Returns whether all metadata records that a request to `api` generates must fit into one batch of the metadata
+    /// log. Requests from brokers may use several batches, and so may ElectLeaders in releases that do not reject
+    /// oversized changes.
     pub fn bounds(self, api: ApiKey) -> bool {
         match api {
             ApiKey::CreateTopics
@@ -34,12 +35,13 @@ impl OversizedChange {
         }
     }
 
-    /// Returns whether the controller resigns because of an oversized change.
+    /// Returns whether the KRaft controller resigns if a change has too many records for one batch of the metadata log.
     pub fn resigns(self) -> bool {
         self == OversizedChange::Resigns
     }
 
-    /// Returns the error code and message of the response to an oversized change.
+    /// Returns the error code and message with which the KRaft controller rejects a change that has too many records
+    /// for one batch.
     pub fn refusal(self) -> (KafkaError, &'static str) {
         match self {
             OversizedChange::Resigns => (

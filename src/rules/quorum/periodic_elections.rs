@@ -1,4 +1,4 @@
-//! When the KRaft controller starts its timer decides how long a partition waits for a periodic leader election.
+//! How long a partition waits for a periodic leader election depends on when the KRaft controller starts its timer.
 //!
 //! There are two such elections: of the preferred replica (`leader.imbalance.check.interval.seconds`), and of any live
 //! replica for a partition without a leader, where unclean election is enabled (`unclean.leader.election.interval.ms`).

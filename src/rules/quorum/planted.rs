@@ -37,67 +37,76 @@ rule! {
 }
 
 impl PlantedInQuorum {
-    /// Returns whether a voter may vote more than once in an epoch.
+    /// Returns whether this deliberately injected bug is active: a voter may vote more than once in an epoch.
     pub fn votes_twice(self) -> bool {
         self == PlantedInQuorum::VotesTwice
     }
 
-    /// Returns whether voters skip the check that a candidate's log is up to date.
+    /// Returns whether this deliberately injected bug is active: voters skip the check that a candidate's log is up to
+    /// date.
     pub fn elects_shorter_logs(self) -> bool {
         self == PlantedInQuorum::ShorterLogElected
     }
 
-    /// Returns whether the leader alone counts as a majority.
+    /// Returns whether this deliberately injected bug is active: the leader alone counts as a majority.
     pub fn commits_alone(self) -> bool {
         self == PlantedInQuorum::CommitsAlone
     }
 
-    /// Returns whether a leader may commit before a record of its own epoch is replicated.
+    /// Returns whether this deliberately injected bug is active: a leader may commit before a record of its own epoch
+    /// is replicated.
     pub fn commits_old_epochs(self) -> bool {
         self == PlantedInQuorum::CommitsOldEpochs
     }
 
-    /// Returns whether a voter acknowledges records that are only in its page cache.
+    /// Returns whether this deliberately injected bug is active: a voter acknowledges records that are only in its page
+    /// cache.
     pub fn counts_what_is_not_flushed(self) -> bool {
         self == PlantedInQuorum::UnflushedCounts
     }
 
-    /// Returns whether the controller responds without waiting for the commit.
+    /// Returns whether this deliberately injected bug is active: the controller responds without waiting for the
+    /// commit.
     pub fn answers_at_once(self) -> bool {
         self == PlantedInQuorum::AnswersUncommitted
     }
 
-    /// Returns whether a newly active controller keeps its old state instead of starting from the committed state.
+    /// Returns whether this deliberately injected bug is active: a newly active controller keeps its old state instead
+    /// of starting from the committed state.
     pub fn keeps_its_memory(self) -> bool {
         self == PlantedInQuorum::OldMemory
     }
 
-    /// Returns whether the controller never fences brokers for missed heartbeats.
+    /// Returns whether this deliberately injected bug is active: the controller never fences brokers for missed
+    /// heartbeats.
     pub fn fences_nobody(self) -> bool {
         self == PlantedInQuorum::SilentBrokerStays
     }
 
-    /// Returns whether a fenced broker may join an ISR.
+    /// Returns whether this deliberately injected bug is active: a fenced broker may join an ISR.
     pub fn admits_the_fenced(self) -> bool {
         self == PlantedInQuorum::FencedAdmitted
     }
 
-    /// Returns whether the controller ignores the leader epoch and the partition epoch of an ISR change.
+    /// Returns whether this deliberately injected bug is active: the controller ignores the leader epoch and the
+    /// partition epoch of an ISR change.
     pub fn accepts_old_isrs(self) -> bool {
         self == PlantedInQuorum::OldIsrAccepted
     }
 
-    /// Returns whether the controller may elect a fenced ISR member.
+    /// Returns whether this deliberately injected bug is active: the controller may elect a fenced ISR member.
     pub fn elects_the_fenced(self) -> bool {
         self == PlantedInQuorum::FencedElected
     }
 
-    /// Returns whether the controller may elect any live replica, in sync or not.
+    /// Returns whether this deliberately injected bug is active: the controller may elect any live replica, in sync or
+    /// not.
     pub fn elects_laggards(self) -> bool {
         self == PlantedInQuorum::LaggardElected
     }
 
-    /// Returns whether a replica stays in the eligible leader replicas after an unclean shutdown.
+    /// Returns whether this deliberately injected bug is active: a replica stays in the eligible leader replicas after
+    /// an unclean shutdown.
     pub fn trusts_after_unclean_shutdown(self) -> bool {
         self == PlantedInQuorum::UncleanStaysEligible
     }

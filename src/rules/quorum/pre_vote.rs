@@ -20,9 +20,10 @@ impl PreVote {
         self == PreVote::AsksFirst
     }
 
-    /// Returns the maximum delay between two voters that lose their leader at the same moment, since real threads never
-    /// run in lockstep. With pre-vote, the earlier voter is already connected when it becomes a candidate, and gets
-    /// ahead. Without pre-vote it must connect first, so the delay has no effect.
+    /// Returns the maximum random delay before a KRaft voter that has lost its leader starts an election, or `None` for
+    /// no delay. The delay models that real voters never time out at exactly the same moment. With pre-vote, the
+    /// earlier voter is already connected when it becomes a candidate, and gets ahead. Without pre-vote it must connect
+    /// first, so a delay would have no effect.
     pub fn spread(self) -> Option<Micros> {
         (self == PreVote::AsksFirst).then_some(Micros::from_millis(25))
     }

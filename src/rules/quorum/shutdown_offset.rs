@@ -16,8 +16,9 @@ rule! {
 }
 
 impl ShutdownOffset {
-    /// Returns the offset that other brokers must reach, after a heartbeat of the stopping broker. `before` is the
-    /// previous such offset, and `end` is the end of the metadata log.
+    /// Returns the metadata offset that all other brokers must reach before a broker may complete its controlled
+    /// shutdown. It is computed at each heartbeat of the stopping broker. `before` is the previous result, and `end` is
+    /// the end of the metadata log.
     pub fn after(self, before: Option<Offset>, end: Offset) -> Offset {
         before.filter(|_| self == ShutdownOffset::Fixed).unwrap_or(end)
     }

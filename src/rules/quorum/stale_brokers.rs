@@ -20,8 +20,9 @@ impl StaleBrokers {
         self == StaleBrokers::Periodically
     }
 
-    /// Returns the delay until the next check, or `None` if the next check is when a session expires. `found`: the last
-    /// check found an expired session.
+    /// Returns how long the KRaft controller waits before it checks for expired broker sessions again. Returns `None`
+    /// if the controller has no fixed interval, and checks exactly when the earliest session expires. `found` is
+    /// whether the previous check found an expired session.
     pub fn period(self, session: Micros, found: bool) -> Option<Micros> {
         match self {
             StaleBrokers::WhenDue => None,

@@ -15,7 +15,8 @@ rule! {
 }
 
 impl StoppingLeader {
-    /// Returns whether a stopping broker ignores the transition to follower.
+    /// Returns whether a KRaft broker in controlled shutdown keeps acting as a partition's leader after leadership has
+    /// moved to another broker.
     pub fn leads_on(self) -> bool {
         self == StoppingLeader::LeadsOn
     }

@@ -22,7 +22,8 @@ rule! {
 }
 
 impl ValidSession {
-    /// Returns whether a new incarnation must wait to register. `heard_lately`: the previous session has not expired.
+    /// Returns whether the KRaft controller rejects the registration of a restarted broker because of the broker's
+    /// previous session. `heard_lately`: that session has not expired.
     pub fn blocks(self, heard_lately: bool, fenced: bool) -> bool {
         heard_lately && (self != ValidSession::Unfenced || !fenced)
     }

@@ -31,9 +31,10 @@ rule! {
 /// What a follower does with a batch that starts below its log end offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Misfit {
-    /// Restart the log at this offset, and append the batch.
+    /// The follower restarts its empty log at this offset, and appends the fetched batch.
     StartAt(Offset),
-    /// The batch cannot be appended (rule `failed-append`).
+    /// The follower cannot append the fetched batch. The release-dependent rule `failed-append` decides what happens
+    /// next.
     End,
 }
 

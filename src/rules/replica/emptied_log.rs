@@ -25,7 +25,8 @@ rule! {
 }
 
 impl EmptiedLog {
-    /// Returns whether the high watermark is left outside the log when the log restarts at `start`.
+    /// Returns whether a follower leaves its high watermark below the log start offset when it empties its log and
+    /// restarts it at offset `start`.
     pub fn loses(self, high_watermark: Offset, start: Offset) -> bool {
         self == EmptiedLog::LeftBehind && high_watermark < start
     }

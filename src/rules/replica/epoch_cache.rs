@@ -1,6 +1,6 @@
-//! If only an append creates the cache entry, a leader that never appends leaves no record of its epoch, and a later
-//! lookup of that epoch returns an older one. From 2.0.1 on (KAFKA-7415) the leader creates the entry when it is
-//! elected, at its log end offset.
+//! If only an append creates a leader epoch cache entry, a leader that never appends leaves no record of its epoch. A
+//! later lookup of that epoch then returns an older one. From 2.0.1 on (KAFKA-7415) the leader creates the entry when
+//! it is elected, at its log end offset.
 
 use crate::era::Release;
 

@@ -1,5 +1,5 @@
-//! A leader's epoch cache entry can be at the log end offset without any record, so a later entry must be able to
-//! replace it. The same commit (KAFKA-7415) changed the lookup of an epoch that is older than all entries.
+//! A leader epoch cache entry can be at the log end offset without any record, so a later entry must be able to replace
+//! it. KAFKA-7415 added that, and also changed the lookup of an epoch that is older than all entries.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};
@@ -18,7 +18,8 @@ rule! {
 }
 
 impl EpochEntries {
-    /// Returns how many of `entries` are kept when `new` is appended, or `None` if `new` is ignored.
+    /// Returns how many of its existing `entries` a leader epoch cache keeps when the entry `new` is added. Returns
+    /// `None` if the cache ignores `new`.
     pub fn admit(self, entries: &[EpochEntry], new: EpochEntry) -> Option<usize> {
         let Some(last) = entries.last() else { return Some(0) };
         match self {
@@ -37,8 +38,8 @@ impl EpochEntries {
         }
     }
 
-    /// Returns the epoch and end offset for an epoch that is older than `first`, the first entry, or `None` if they are
-    /// undefined.
+    /// Returns the epoch and end offset that a leader epoch cache reports for an epoch that is older than its first
+    /// entry, `first`. Returns `None` if they are undefined.
     pub fn below_first(self, asked: LeaderEpoch, first: EpochEntry) -> Option<(LeaderEpoch, Offset)> {
         match self {
             EpochEntries::KeepsFirst => None,
@@ -60,8 +61,9 @@ mod tests {
     #[test]
     fn situations() {
         let cache: Vec<EpochEntry> = [(1, 0), (2, 4), (4, 9)].into_iter().map(entry).collect();
-        // Columns: the new leader epoch entry, and how many entries `keeps-first` and `replaces-conflicting` keep
-        // before it. `None`: the new entry is ignored.
+        // Each row has a new entry for the leader epoch cache, and two expected results: for `EpochEntries::KeepsFirst`
+        // and for `EpochEntries::ReplacesConflicting`. A result is the number of existing entries that stay in the
+        // cache, or `None` if the cache ignores the new entry.
         for (new, keeps_first, replaces) in [
             ((5, 12), Some(3), Some(3)), // the normal case
             ((4, 12), None, None),       // more records of the newest epoch

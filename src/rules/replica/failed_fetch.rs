@@ -15,7 +15,8 @@ rule! {
 }
 
 impl FailedFetch {
-    /// Returns whether the fetcher thread sleeps before it also delays its partitions.
+    /// Returns whether the replica fetcher thread backs off twice after a failed fetch: it sleeps, and then also delays
+    /// its partitions.
     pub fn sleeps(self) -> bool {
         match self {
             FailedFetch::Twice => true,

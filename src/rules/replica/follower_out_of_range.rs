@@ -28,7 +28,7 @@ pub enum OutOfRange {
     Halt,
     /// Truncate the log to this offset.
     TruncateTo(Offset),
-    /// The leader's log is not shorter: request its log start offset.
+    /// The leader's log is not shorter than the follower's, so the follower requests the leader's log start offset.
     AskLeaderStart,
 }
 

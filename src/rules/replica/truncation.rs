@@ -41,9 +41,9 @@ rule! {
 pub enum Beginning {
     /// Truncate the log to the high watermark, then fetch.
     CutAtHighWatermark,
-    /// Request the end offset of this epoch from the leader.
+    /// The new follower requests the end offset of this leader epoch from the leader (OffsetsForLeaderEpoch).
     Ask(LeaderEpoch),
-    /// Fetch from the log end.
+    /// The new follower fetches from its log end offset, without truncating first.
     Fetch,
 }
 
@@ -190,8 +190,8 @@ mod tests {
     const RULES: [Truncation; 4] =
         [Truncation::ToHighWatermark, Truncation::ToEpochEnd, Truncation::ToCommonEpoch, Truncation::OnFetch];
 
-    /// Builds the leader epoch cache of a log, given the epoch of each record. `elected` is a last epoch without
-    /// records.
+    /// Builds the leader epoch cache of a log, given the leader epoch of each record. `elected` is an additional,
+    /// newest epoch in which the replica became the leader but appended no records.
     fn cache(log: &[i32], elected: Option<i32>) -> Vec<EpochEntry> {
         let mut epochs: Vec<EpochEntry> = Vec::new();
         let end = log.len() as i64;

@@ -15,7 +15,8 @@ rule! {
 }
 
 impl CoordinatorReload {
-    /// Returns whether the coordinator reloads the partition after a change to it.
+    /// Returns whether a transaction coordinator reloads a `__transaction_state` partition that it already leads, after
+    /// the partition's metadata has changed.
     pub fn reloads(self, is_new_epoch: bool) -> bool {
         is_new_epoch || self == CoordinatorReload::EveryChange
     }

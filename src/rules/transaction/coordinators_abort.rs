@@ -23,7 +23,8 @@ rule! {
 }
 
 impl CoordinatorsAbort {
-    /// Returns the producer epoch with which the abort is written. `fenced` is the epoch that fences the producer.
+    /// Returns the producer epoch with which the transaction coordinator writes an abort that it has started itself.
+    /// `fenced` is the epoch that fences the producer.
     pub fn epoch(self, fenced: i16, transaction_version: i16) -> i16 {
         if self == CoordinatorsAbort::TwoEpochs && transaction_version >= 2 {
             fenced.saturating_add(1)

@@ -14,7 +14,7 @@ rule! {
 }
 
 impl FailedExpiry {
-    /// Returns whether the transactional id stays blocked.
+    /// Returns whether an expired transactional id stays unusable after the write of its tombstone has failed.
     pub fn blocks(self) -> bool {
         self == FailedExpiry::Blocked
     }

@@ -8,7 +8,7 @@
 use crate::era::Release;
 
 rule! {
-    /// What the transaction coordinator does when it aborts a transaction whose producer has the last epoch, 32766.
+    /// What the transaction coordinator does when it aborts a transaction whose producer has the maximum epoch, 32766.
     LastEpoch("last-epoch", Transactions) {
         /// The coordinator keeps the producer id, with epoch 32767. It cannot end a transaction that is open in that
         /// epoch.
@@ -20,7 +20,7 @@ rule! {
 }
 
 impl LastEpoch {
-    /// Whether a transaction that is open in this epoch can be aborted.
+    /// Returns whether the transaction coordinator can abort a transaction that is open in this producer epoch.
     pub fn can_abort(self, epoch: i16) -> bool {
         self == LastEpoch::NewId || epoch < i16::MAX
     }

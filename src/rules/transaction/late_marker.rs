@@ -27,7 +27,8 @@ impl LateMarker {
     /// Returns whether the leader rejects a marker with producer epoch `epoch`. `open` is the epoch of the producer's
     /// open transaction, if any. `version` is the `transaction.version` of the marker's transaction.
     pub fn refuses(self, version: i16, epoch: i16, open: Option<i16>) -> bool {
-        // The largest epoch cannot be bumped, so a marker with that epoch is never treated as late.
+        // The maximum producer epoch cannot be bumped, so a transaction marker with that epoch is never treated as
+        // late.
         let is_late = |open: i16| epoch <= open && epoch < i16::MAX;
         self == LateMarker::Refused && version >= 2 && open.is_some_and(is_late)
     }
@@ -39,7 +40,7 @@ mod tests {
 
     #[test]
     fn situations() {
-        // `open` is the epoch of the open transaction, if there is one.
+        // `open` is the producer epoch of the open transaction, if there is one.
         for (version, epoch, open, refused) in [
             (2, 3, Some(3), true),
             (2, 4, Some(3), false),

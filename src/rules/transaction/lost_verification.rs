@@ -16,8 +16,8 @@ rule! {
 }
 
 impl LostVerification {
-    /// Returns the error for the producer. `of_offsets`: the request commits group offsets instead of producing
-    /// records.
+    /// Returns the error for a producer if the partition leader loses its connection to the coordinator while it
+    /// verifies the transaction. `of_offsets`: the request commits group offsets instead of producing records.
     pub fn error(self, of_offsets: bool) -> KafkaError {
         match self {
             LostVerification::NetworkError => KafkaError::NetworkException,

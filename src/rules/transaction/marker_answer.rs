@@ -16,7 +16,8 @@ rule! {
 }
 
 impl MarkerAnswer {
-    /// Returns whether a response to the markers of coordinator epoch `answered` drops the pending markers of `epoch`.
+    /// Returns whether the transaction coordinator drops its pending markers of coordinator epoch `epoch` when it gets
+    /// a WriteTxnMarkers response for coordinator epoch `answered`.
     pub fn forgets(self, epoch: i32, answered: i32) -> bool {
         self == MarkerAnswer::ForgetsTheNew || epoch == answered
     }

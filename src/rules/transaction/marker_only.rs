@@ -21,7 +21,8 @@ rule! {
 }
 
 impl MarkerOnly {
-    /// Returns the error for a producer that the leader knows only from a marker.
+    /// Returns the error for a non-zero sequence number from a producer that the partition leader knows only from a
+    /// transaction marker.
     pub fn error(self) -> KafkaError {
         match self {
             MarkerOnly::Gap => KafkaError::OutOfOrderSequenceNumber,

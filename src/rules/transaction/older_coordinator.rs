@@ -16,7 +16,8 @@ rule! {
 }
 
 impl OlderCoordinator {
-    /// Returns whether the leader skips the verification and appends the records.
+    /// Returns whether a partition leader appends transactional records without verification if the transaction
+    /// coordinator is too old to verify them.
     pub fn skips(self) -> bool {
         self == OlderCoordinator::Skips
     }

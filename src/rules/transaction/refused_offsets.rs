@@ -19,7 +19,7 @@ rule! {
 }
 
 impl RefusedOffsets {
-    /// Returns whether `error` is retriable, but fatal for this producer.
+    /// Returns whether the producer treats this TxnOffsetCommit error as fatal, although the error is retriable.
     pub fn ends(self, error: KafkaError) -> bool {
         match error {
             KafkaError::NotCoordinator

@@ -16,7 +16,8 @@ rule! {
 }
 
 impl RemovedCoordinator {
-    /// Returns whether the coordinator unloads its transactional ids.
+    /// Returns whether the transaction coordinator unloads its transactional ids when its replica of their partition is
+    /// deleted.
     pub fn resigns(self) -> bool {
         self == RemovedCoordinator::Resigns
     }

@@ -15,7 +15,8 @@ rule! {
 }
 
 impl TransactionFlush {
-    /// Returns whether the producer sends batches without lingering. `were`: it has done so until this call.
+    /// Returns whether a transactional producer ignores `linger.ms` and sends its batches at once. `were` is whether it
+    /// already did so before this call.
     pub fn flushes(self, were: bool, is_ending: bool, has_batches: bool) -> bool {
         match self {
             TransactionFlush::AfterBatches => were || is_ending && has_batches,

@@ -14,7 +14,8 @@ rule! {
 }
 
 impl UnhostedMarker {
-    /// Returns whether the broker acknowledges the marker without writing it.
+    /// Returns whether a broker acknowledges a transaction marker for a partition that it does not host, without
+    /// writing the marker.
     pub fn is_lost(self) -> bool {
         self == UnhostedMarker::Accepted
     }

@@ -19,7 +19,8 @@ rule! {
 }
 
 impl UnknownPartition {
-    /// Returns whether the coordinator treats the partition as deleted, and sends it no marker.
+    /// Returns whether the transaction coordinator treats a partition that is missing from its metadata as deleted, and
+    /// sends it no marker.
     pub fn is_gone(self) -> bool {
         self == UnknownPartition::Deleted
     }

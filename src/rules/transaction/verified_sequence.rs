@@ -1,4 +1,4 @@
-//! If a leader accepts a producer's second batch first, it must reject the first batch forever.
+//! If a partition leader accepts a producer's second batch before the first, it must reject the first batch forever.
 
 use crate::era::Release;
 
@@ -15,7 +15,8 @@ rule! {
 }
 
 impl VerifiedSequence {
-    /// Returns whether the transaction may start with `sequence`. `has_own_epoch`: it uses `transaction.version` 2.
+    /// Returns whether a partition leader accepts `sequence` as the first sequence number of an unknown producer's
+    /// transaction. `has_own_epoch`: the producer uses `transaction.version` 2.
     pub fn accepts(self, sequence: i32, lowest_seen: i32, has_own_epoch: bool) -> bool {
         if self == VerifiedSequence::Zero && has_own_epoch { sequence == 0 } else { sequence <= lowest_seen }
     }
