@@ -24,7 +24,8 @@ use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
 
 /// The help line that explains how to allow a step without effect.
-pub const ALLOW: &str = "if this is intended, add `\"allow_no_effect\": true` next to the verb";
+pub const ALLOW: &str =
+    "if the step is meant to have no effect, add `\"allow_no_effect\": true` next to the verb";
 
 /// Checks that every step can have an effect in the releases listed in `verdicts`. A step without effect is accepted if
 /// the scenario file expects a property violation and the run produces that violation.
@@ -52,8 +53,8 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
 }
 
 fn gets_its_violation(scenario: &Scenario) -> bool {
-    // Validating the scenario again does not recurse into the check for steps without effect: that check runs only for
-    // scenarios with source text, and `ValidScenario::of` creates none.
+    // This call cannot recurse. Validation looks for steps without effect only in a scenario that has source text, and
+    // `ValidScenario::of` creates a scenario without source text.
     let ready = ValidScenario::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
@@ -133,7 +134,7 @@ fn check_subscribe_or_assign(whole: &EffectContext<'_>) -> Result<(), Found> {
             }
             Step::Subscribe(subscribe) => {
                 if let Some((index, by)) = subscribe.by.0.iter().enumerate().find(|(_, by)| assigned(by)) {
-                    let what = format!("{by} has `assign` in its entry, so it cannot also subscribe");
+                    let what = format!("{by} has `assign` in its client entry, so it cannot also subscribe");
                     return Err((
                         path.key("subscribe").key("by").index(index),
                         Problem::new(what).help(help),
@@ -185,7 +186,7 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
     let Some((index, step)) = found else { return Ok(()) };
     let problem =
         Problem::new(format!("the run ends before `{}` can have an effect", Scope::Step.plain(step.verb())));
-    let help = "add a step that advances time after it: {\"run_for\": \"10s\"}, or {\"run_until\": ...} \
+    let help = "add a step that advances time after this step: {\"run_for\": \"10s\"}, or {\"run_until\": ...} \
              with the expected result";
     Err((Path::default().key("steps").index(index), problem.help(help)))
 }

@@ -62,8 +62,8 @@ pub fn can_run() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied()
 }
 
-/// Returns the Kafka releases that support ZooKeeper. The bug catalogue's replication and client categories cover these
-/// releases, and the newest of them is the default for library tests that name no release.
+/// Returns the Kafka releases that support ZooKeeper. Trial's catalogue of known Kafka bugs runs its replication and
+/// client bugs in these releases. A test that uses Trial as a library and names no release runs in the newest of them.
 pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied().filter(|release| Era::of(*release).has_zookeeper())
 }
@@ -79,7 +79,7 @@ pub fn ladder() -> String {
         }
     }
     let mut text =
-        String::from("the supported releases (a release line alone means its last patch release):");
+        String::from("the supported Kafka releases (a version such as 2.8 means its last patch release):");
     for (line, releases) in lines {
         text += &format!("\n  {line:<7} {}", releases.join(" "));
     }
@@ -97,7 +97,10 @@ pub fn override_rules(era: &mut Era, overrides: &[Override]) -> Result<(), (usiz
         if let Some((_, before)) = overrides[..index].iter().find(|(known, _)| original_name(known) == rule) {
             let problem = Problem::new(format!("rule `{rule}` is set twice: `{before}` and `{value}`"));
             let alias = plain_name(rule).map(|plain| format!(" (`{plain}` is another name for `{rule}`)"));
-            return Err((index, problem.help(format!("remove one of the two{}", alias.unwrap_or_default()))));
+            return Err((
+                index,
+                problem.help(format!("remove one of the two overrides{}", alias.unwrap_or_default())),
+            ));
         }
     }
     Ok(())
@@ -139,7 +142,7 @@ pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
     for name in scenario.verdicts.names() {
         let era = read(name).map_err(|problem| (path.name(name), problem))?;
         if eras.iter().any(|known| known.release == era.release) {
-            let problem = Problem::new(format!("there are two verdicts for {era}"));
+            let problem = Problem::new(format!("`verdicts` has two expected results for release {era}"));
             return Err((path.name(name), problem));
         }
         eras.push(era);
@@ -164,7 +167,7 @@ pub fn apply(era: &mut Era, rules: &Table<String>) -> Result<(), Found> {
     })
 }
 
-/// Returns the reason from `not_since` why the scenario cannot happen in this release, if there is one.
+/// Returns why the scenario cannot happen in this Kafka release, if the scenario file gives a reason (`not_since`).
 pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     let since = |name: &str| {
         Release::line_range(name).map(|range| range.0).or_else(|| Some(Era::parse(name).ok()?.release))
@@ -197,8 +200,8 @@ pub fn between(first: Release, last: Release) -> Vec<Release> {
     can_run().filter(|release| (first..=last).contains(release)).collect()
 }
 
-/// Returns the Kafka release of a node when the scenario is run in the release `base`: the node's entry in
-/// `cluster.eras`, else the entry for its node type, else `base`.
+/// Returns the Kafka release that a node runs. The node's own entry in `cluster.eras` comes first, then the entry for
+/// its node type. The default is `base`, the release in which the scenario is run.
 ///
 /// # Panics
 /// If `cluster.eras` has not been validated.

@@ -139,7 +139,10 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
     let kinds: Vec<&str> = affected_kinds.iter().map(|kind| kind.name()).collect();
     let problem =
         Problem::new(format!("`--set {name}`: no broker, topic or client in this scenario has this setting"));
-    Err(problem.help(format!("it is a setting of a {}, and the scenario has none", kinds.join(" or a "))))
+    Err(problem.help(format!(
+        "this is a setting of a {}, and the scenario has no node or topic of that kind",
+        kinds.join(" or a ")
+    )))
 }
 
 /// Splits a `--set` name into its target and the setting. The target is the longest node or topic name that is followed
@@ -230,7 +233,7 @@ fn problem(
             let of_others: Vec<&str> = of_others.map(ConfigKind::name).collect();
             match (near, owner) {
                 _ if !has_no_prefix && !of_others.is_empty() => {
-                    problem.help(format!("it is a setting of a {}", of_others.join(", of a ")))
+                    problem.help(format!("this setting belongs to a {}", of_others.join(", or a ")))
                 }
                 (_, Some(owner)) => problem
                     .help(format!("`{owner}` is not a broker, client or topic of this scenario"))
@@ -311,10 +314,10 @@ fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) 
     let meant: Vec<usize> =
         (0..names.clients.len()).filter(|index| is_meant(&names.clients[*index])).collect();
     if meant.is_empty() {
-        let problem = Problem::new(format!("`--set {name}`: this matches no consumer in a group"));
-        return Err(
-            problem.help("this key applies to the application of a group member: consumer-1.threads=1")
-        );
+        let problem =
+            Problem::new(format!("`--set {name}`: this name matches no consumer in a consumer group"));
+        return Err(problem
+            .help("this key configures the application of a consumer in a group: consumer-1.threads=1"));
     }
     for index in meant {
         let changed = names.clients[index].spec.change_application(key, value);
@@ -331,7 +334,8 @@ fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) 
     Ok(())
 }
 
-/// Removes `acks` from each `produce` step whose producer has a different value after `--set`.
+/// Removes the `acks` key from each `produce` step whose producer has a different `acks` value after the command-line
+/// overrides (`--set`) are applied.
 fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
     for (index, step) in steps.iter_mut().enumerate() {
         let path = path.index(index);

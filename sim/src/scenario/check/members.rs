@@ -27,7 +27,7 @@ pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
         let problem = Problem::new(format!("{name} is not in a consumer group"));
         return Err((
             path.clone(),
-            problem.help("give it a `group.id`, in its entry or in `cluster.consumers`"),
+            problem.help("give the consumer a `group.id`, in its own entry or in `cluster.consumers`"),
         ));
     }
     Ok(())
@@ -55,7 +55,7 @@ pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem))
 }
 
-/// Validates the group-related keys of a client entry.
+/// Validates the keys of a client's entry in the scenario file that concern consumer groups, such as `subscribe`.
 pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -> Result<(), Found> {
     let given = [
         ("subscribe", spec.subscribe.is_some()),

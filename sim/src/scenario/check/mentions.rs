@@ -12,13 +12,14 @@ use kafka::ids::TopicPartition;
 /// The kinds of nodes that a scenario step or condition can refer to.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum NodeKinds {
-    /// Only brokers are accepted.
+    /// The step or condition can refer only to brokers.
     Brokers,
-    /// Brokers and KRaft controllers are accepted: they are the nodes with a disk.
+    /// The step or condition can refer to brokers and KRaft controllers, which are the nodes with a disk.
     Controllers,
-    /// Brokers, controllers and clients are accepted: they are the nodes with a process that can be stopped.
+    /// The step or condition can refer to brokers, controllers and clients, which are the nodes with a process that can
+    /// be stopped.
     Processes,
-    /// All nodes are accepted: brokers, controllers, clients and ZooKeeper.
+    /// The step or condition can refer to any node: brokers, controllers, clients and ZooKeeper.
     Nodes,
 }
 
@@ -128,7 +129,7 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         let problem = Problem::new(format!("expected {what}, but `{name}` is not one"));
         let problem = match name {
             "zookeeper" => {
-                problem.help("`zookeeper` represents a whole ensemble: it can be paused or cut off")
+                problem.help("`zookeeper` represents a whole ensemble: it can be paused or disconnected")
             }
             _ => problem,
         };
@@ -163,7 +164,8 @@ pub fn value(names: &Names, value: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem.near_or_list(value, names.values.iter().map(String::as_str))))
 }
 
-/// Checks a key of a per-release table: a release, a range of releases, or `else`.
+/// Checks a key of a scenario file's map from Kafka release to value. The key must be a release, a range of releases,
+/// or `else`.
 pub fn era_or_else(era: &str, path: &Path) -> Result<(), Found> {
     let read = |name| eras::read(name).map(|read| read.release).map_err(|problem| (path.name(era), problem));
     if let Some((first, last)) = era.split_once("..") {

@@ -60,7 +60,7 @@ pub struct Client {
     pub spec: ClientSpec,
 }
 
-/// A map from the path of a step to the client that performs the step.
+/// A map from the JSON path of a step in the scenario file to the client that performs the step.
 #[derive(Clone, Debug, Default)]
 pub struct Doers(BTreeMap<String, String>);
 
@@ -91,9 +91,9 @@ pub struct Names {
     pub deleted: BTreeSet<String>,
     /// The values of the records that steps produce with an explicit value. Such a value is also the record's name.
     pub values: BTreeSet<String>,
-    /// Whether any step sends generated records, which have no names.
+    /// Whether any step sends records with generated values. Unlike records with explicit values, they have no names.
     pub sends_nameless: bool,
-    /// The names that `hold`, `delay` and `drop` steps define with `as`.
+    /// The names that the scenario gives (with the key `as`) to its `hold`, `delay` and `drop` steps.
     pub message_rules: BTreeSet<String>,
     /// The groups that `send_offsets` steps name in their `group` key.
     pub groups: BTreeSet<String>,
@@ -199,8 +199,9 @@ impl Names {
             return Err((path.clone(), problem.help("give the record a different value")));
         }
         if !self.values.insert(value.to_owned()) {
-            let problem = Problem::new(format!("`{value}` is produced twice"))
-                .help("the printed run uses a record's value as its name, so every value must be unique");
+            let problem = Problem::new(format!("`{value}` is produced twice")).help(
+                "the output of a run identifies each record by its value, so every value must be unique",
+            );
             return Err((path.clone(), problem));
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! Notes for the author of a scenario: parts of the file that have no effect, and defaults that Trial has chosen.
 //!
-//! Notes are not errors. They are computed on demand, so that they do not slow down generated scenarios.
+//! Notes are not errors. They are computed on demand, so that they do not slow down runs of randomly generated
+//! scenarios.
 
 use super::settings::all_of_broker;
 use super::validate::ValidScenario;
@@ -61,11 +62,14 @@ impl ValidScenario {
         for client in &self.names.clients {
             const STRATEGY: &str = "partition.assignment.strategy";
             if client.spec.assignor.is_some() && client.spec.settings.get(STRATEGY).is_some() {
-                notes.push(format!("{STRATEGY} of {} has no effect: its `assignor` is used", client.name));
+                notes.push(format!(
+                    "{STRATEGY} of {} has no effect: the consumer's custom `assignor` is used",
+                    client.name
+                ));
             }
         }
         for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
-            notes.push(format!("the file has a verdict for {era}, although `impossible_since` (or `not_since`) excludes that release"));
+            notes.push(format!("the file has an expected result for {era}, although `impossible_since` (or `not_since`) excludes that release"));
         }
         notes
     }
@@ -95,7 +99,7 @@ impl ValidScenario {
         };
         eras.iter()
             .all(grows)
-            .then(|| format!("{BUFFER} has no effect: from 2.0.1 on, the buffer grows as needed"))
+            .then(|| format!("{BUFFER} has no effect: from 2.0.1 on, the offset load buffer grows as needed"))
     }
 
     /// Returns the first broker whose own value for this setting differs from the one in `cluster.settings`.
@@ -114,7 +118,7 @@ impl ValidScenario {
             ("`initial_controllers`", cluster.initial_controllers.is_some()),
             ("`features`", !cluster.features.is_empty()),
             (
-                "the release of controllers in `eras`",
+                "the controllers' Kafka release in `eras`",
                 cluster.eras.names().any(|name| name.starts_with("controller")),
             ),
         ];
@@ -127,8 +131,9 @@ impl ValidScenario {
         keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
     }
 
-    /// Returns notes for the author about keys without effect and chosen names in a cluster whose KRaft controllers are
-    /// separate nodes. `always` is true if no run of the scenario file uses ZooKeeper.
+    /// Returns notes for the author of a scenario whose KRaft controllers are separate nodes. The notes name the keys
+    /// that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if no run of
+    /// the scenario file uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();

@@ -5,9 +5,9 @@
 //! - Topics are sorted by name, with `__consumer_offsets` last. They are created in this order.
 //! - Clients are sorted by kind and number: `producer-1`, `producer-2`, `consumer-1`, `consumer-10`. They start in this
 //!   order.
-//! - Expected results (`verdicts`) are sorted by release, except that the release whose run is printed, and to which
-//!   `sees` applies, comes first. That is the release in `told` or the first in `trace`, else the newest release with a
-//!   violation or a loss, else the newest release.
+//! - Expected results (`verdicts`) are sorted by release, but the release whose run is printed comes first. The
+//!   required events (`sees`) are checked in that release. It is the release in `told` or the first in `trace`, else
+//!   the newest release with a violation or a loss, else the newest release.
 //! - Reassigned partitions are sorted by topic and number.
 //! - In `what_if`, settings without a prefix come before settings for one node or topic, which override them.
 //!
@@ -122,8 +122,8 @@ mod tests {
         validate(parsed, None, &[]).expect("the scenario is valid")
     }
 
-    /// Describes a scenario as text for comparison: the initial cluster in each release, the order of topics, and the
-    /// expected result of the first release.
+    /// Describes a scenario as text, so that two scenarios can be compared. The text has the initial cluster in each
+    /// Kafka release, the order of the topics, and the expected result for the first release.
     fn planned(ready: &ValidScenario) -> String {
         let eras = ready.eras.iter().map(|era| format!("{era}: {:?}", plan(ready, era)));
         let cluster = &ready.scenario().cluster;

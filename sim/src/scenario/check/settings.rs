@@ -231,7 +231,14 @@ impl Check<'_> {
             }
         };
         let elsewhere = *era != *self.base;
-        (path, if elsewhere { problem.help(format!("in a run of release {}", self.base)) } else { problem })
+        (
+            path,
+            if elsewhere {
+                problem.help(format!("the error occurs when the scenario is run in release {}", self.base))
+            } else {
+                problem
+            },
+        )
     }
 }
 

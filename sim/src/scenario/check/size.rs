@@ -54,7 +54,7 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
             false => cluster.key("consumers"),
         };
         let problem = Problem::new(format!("with an interval of 0, {} would busy-loop forever", client.name));
-        return Err((place.key(interval), problem.help("expected at least 1")));
+        return Err((place.key(interval), problem.help("expected an interval of at least 1 ms")));
     }
     let mut size = Size::default();
     internal_topics(scenario, names, &mut size, &cluster)?;

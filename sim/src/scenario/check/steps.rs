@@ -14,7 +14,8 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     author::questions(&scenario.steps, &path)
 }
 
-/// Validates a list of steps. If `in_trigger` is true, steps that advance time, `ask` and `answer` are rejected.
+/// Validates a list of scenario steps. `in_trigger` is true for the steps inside a `when` step, where `ask`, `answer`
+/// and steps that advance time are rejected.
 pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Result<(), Found> {
     for (index, step) in steps.iter().enumerate() {
         let path = path.index(index);
@@ -28,7 +29,9 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
             let problem = Problem::new("`ask` and `answer` are not allowed in `when`");
             return Err((
                 path,
-                problem.help("a trigger may never fire, which would leave the question unanswered"),
+                problem.help(
+                    "the condition of a `when` may never hold, which would leave the question unanswered",
+                ),
             ));
         }
         check_step(names, step, &path)?;
@@ -41,7 +44,7 @@ fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
         let problem = Problem::new(
             "`allow_no_effect` (or `may_miss`) cannot be used with `say`, `ask`, `answer` or `expect`",
         );
-        let help = "use it on a step that performs an action or waits for a condition";
+        let help = "use this key on a step that performs an action or waits for a condition";
         return Err((path.name("may_miss"), problem.help(help)));
     }
     step.check(names, path)

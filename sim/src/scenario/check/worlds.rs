@@ -20,7 +20,7 @@ use kafka::messages::ApiKey;
 use kafka::metadata::features::{self, KRAFT_FEATURE};
 use kafka::metadata::version::MetadataVersion;
 
-/// The release and cluster type against which a step or a condition is checked.
+/// The Kafka release and the cluster type (ZooKeeper or KRaft) that must support a scenario step or condition.
 #[derive(Copy, Clone)]
 pub struct Cluster<'a> {
     /// The Kafka release in which the scenario is run.

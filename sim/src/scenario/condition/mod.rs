@@ -68,7 +68,8 @@ macro_rules! conditions {
             $($(#[$about])* #[serde(rename = $word)] $claim($argument),)*
         }
 
-        /// One marker type per condition, for which `Claim` is implemented.
+        /// One empty type for each kind of scenario condition. Each type implements the `Claim` trait for its
+        /// condition.
         mod claim {
             $($(#[$about])* pub struct $claim;)*
         }
@@ -176,7 +177,8 @@ written!(Condition);
 
 impl Condition {
     /// Returns which parts of the simulated cluster's state the condition reads, so that it is evaluated again only
-    /// when one of them changes. Returns `None` if `World::version` does not track all of them; `None` is always safe.
+    /// when one of them changes. Returns `None` if the simulator does not count the changes to one of those parts
+    /// (`World::version`). The condition is then evaluated after every event, which is always correct.
     pub(in crate::scenario) fn looks_at(&self) -> Option<LooksAt> {
         match self {
             Condition::Acked(_) | Condition::Failed(_) => Some(LooksAt { answers: true, ..LooksAt::ROLES }),
@@ -192,10 +194,12 @@ impl Condition {
         }
     }
 
-    /// Returns the conditions that apply in this release, with every `in_era` resolved.
+    /// Returns the conditions that apply in this Kafka release. Each per-release condition (`in_era`) is replaced by
+    /// its entry for the release.
     pub fn in_era(&self, era: &Era) -> Vec<Condition> {
         let every = |all: &[Condition]| all.iter().flat_map(|one| one.in_era(era)).collect::<Vec<_>>();
-        // Under `any` and `not`, the conditions of one `in_era` must stay together, so they are wrapped in `all`.
+        // Inside `any` and `not`, the conditions that a per-release condition (`in_era`) selects must count as one
+        // condition, so wrap them in `all`.
         let one = |one: &Condition| match <[Condition; 1]>::try_from(one.in_era(era)) {
             Ok([own]) => own,
             Err(all) => Condition::All(all),

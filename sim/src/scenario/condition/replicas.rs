@@ -58,7 +58,7 @@ pub struct ReplicaIs {
 }
 
 impl ReplicaIs {
-    /// Creates a replica condition that checks no field.
+    /// Creates a condition on a replica in which no expected value is set yet.
     pub fn any(at: Role, of: Partition) -> ReplicaIs {
         ReplicaIs {
             at,

@@ -147,7 +147,7 @@ impl Claim<ToldIs> for claim::Told {
             Some((node, call.name(), outcome))
         });
         vec![match last {
-            None => format!("{by} has not made this call yet"),
+            None => format!("{by} has not made this transactional call yet"),
             Some((_, call, None)) => format!("`{call}` of {by} has not returned"),
             Some((_, call, Some(Ok(())))) => format!("`{call}` of {by} has succeeded"),
             Some((node, call, Some(Err(error)))) => {

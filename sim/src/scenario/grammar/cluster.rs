@@ -319,8 +319,8 @@ pub struct TopicSpec {
 }
 
 impl TopicSpec {
-    /// Reads a topic from the entries of a JSON object. `other` is offered each key that is not part of the topic's
-    /// layout, and returns whether it read the value. All remaining keys are topic settings.
+    /// Reads a topic from the entries of a JSON object. Each key that does not describe partitions or replicas is first
+    /// passed to the callback `other`, which returns whether it read the value. All remaining keys are topic settings.
     pub fn read<'de, A: MapAccess<'de>>(
         map: &mut A,
         mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -450,7 +450,7 @@ impl ClientSpec {
     }
 }
 
-/// The keys of a client entry that describe the application of a group member.
+/// The keys in a consumer's entry of a scenario file that configure its application rather than the Kafka client.
 pub const OF_APPLICATIONS: [&str; 5] = ["processing", "commits", "threads", "pauses", "once_per_key"];
 
 impl ClientSpec {
@@ -543,7 +543,7 @@ pub struct Network {
     /// The one-way latency between two nodes. Default: 1 ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
-    /// The maximum random delay that is added to the latency. Seed 0 adds none. Default: 1 ms.
+    /// The maximum random delay that is added to the network latency. A run with seed 0 adds no delay. Default: 1 ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Span>,
     /// The bytes per second in each direction of a connection. Default: unlimited.

@@ -49,8 +49,9 @@ pub struct Scenario {
     /// The order in which simultaneous events are processed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ties: Ties,
-    /// Whether a run with this file's seed starts each process at a random point of its timeouts and periodic tasks. A
-    /// run with any other seed except 0 always does.
+    /// Whether each process starts with random timer offsets, as in a cluster that has been up for a long time. This
+    /// key applies only to a run with the file's own seed. A run with any other seed except 0 always has random
+    /// offsets.
     #[serde(default, skip_serializing_if = "is_default")]
     pub phases: Phases,
     /// If true, every step is allowed to have no effect. Generated scenarios set this.
@@ -68,15 +69,16 @@ pub struct Scenario {
     /// table shows which properties it still violates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub what_if: Vec<WhatIf>,
-    /// Events that must occur in the run that is printed as the story, by note name (such as `Truncated`).
+    /// Events that must occur in the printed run. Each is given by the name under which nodes report it, such as
+    /// `Truncated`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sees: Vec<String>,
-    /// The release whose run is printed as the story. Default: the first release in `trace`, else the newest release
-    /// with a violation or a loss, else the newest release.
+    /// The Kafka release whose run is printed. Default: the first release in `trace`, else the newest release with a
+    /// violation or a loss, else the newest release.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
-    /// The releases whose full printed story is kept as a test snapshot. Default: the release whose story is printed.
-    /// An empty list keeps none.
+    /// The Kafka releases for which the full output of the run is kept as a test snapshot. Default: the release whose
+    /// run is printed. An empty list keeps no snapshot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace: Option<Vec<String>>,
     /// The expected result for each Kafka release. A release line such as `2.8` means its last patch release.
@@ -86,8 +88,8 @@ pub struct Scenario {
     pub not_since: Table<String>,
 }
 
-/// Serializes overrides of release-dependent rules under the rules' original names, so that the text of a generated
-/// scenario and its hash do not depend on whether the caller used an alias.
+/// Serializes overrides of release-dependent rules under the rules' original names. The text of a generated scenario,
+/// and its hash, are then the same whether or not the caller used an alias.
 fn with_original_names<S: Serializer>(rules: &Table<String>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(rules.0.iter().map(|(rule, value)| (original_name(rule), value)))
 }
@@ -121,8 +123,8 @@ pub enum Phases {
 pub struct Verdict {
     /// All violated properties, in the order of their first violation.
     pub violates: Vec<String>,
-    /// All acknowledged records that are lost. Records of a workload have no names and are counted instead
-    /// ([`Batches`]).
+    /// All acknowledged records that are lost. Records with generated values have no names, so one entry gives the
+    /// number of their lost batches ([`Batches`]).
     pub loses: Vec<String>,
     /// The setting or fault under which Kafka allows this loss of records. Any other loss breaks a guarantee of Kafka.
     pub by: Option<DeclaredLoss>,
@@ -209,8 +211,8 @@ impl Batches {
 }
 
 impl Scenario {
-    /// Returns whether timers start at random offsets in a run with this seed. They do for any seed other than 0 and
-    /// the file's own seed, for which the file's `phases` decides.
+    /// Returns whether timers start at random offsets in a run with this seed. For seed 0 and for the scenario file's
+    /// own seed, the file's `phases` key decides. With any other seed the offsets are random.
     pub fn phases_from(&self, seed: u64) -> Phases {
         if seed == 0 || self.seed == Some(seed) { self.phases } else { Phases::Drawn }
     }
@@ -234,8 +236,8 @@ impl Verdict {
     }
 }
 
-/// The text that is printed for a run without violations or losses (`"holds"`). The text avoids claiming that the
-/// cluster worked.
+/// The text that is printed for a run that violates no property and loses no record. It does not say that the cluster
+/// worked, because such a cluster may still have been unavailable.
 pub const NOTHING_BROKEN: &str = "no promise was broken";
 
 impl fmt::Display for Verdict {
@@ -283,7 +285,7 @@ impl<'de> de::Deserialize<'de> for Verdict {
                     _ => {
                         let near = near(text, ["holds"]).map_or("", |_| "did you mean \"holds\"? ");
                         Err(E::custom(format!(
-                            "`{text}` is not a verdict; {near}expected \"holds\", {{\"violates\": [properties]}} or \
+                            "`{text}` is not a valid result; {near}expected \"holds\", {{\"violates\": [properties]}} or \
                              {{\"loses\": [records]}}"
                         )))
                     }
@@ -294,13 +296,13 @@ impl<'de> de::Deserialize<'de> for Verdict {
                 let Broken { violates, loses, by } = broken;
                 if violates.is_empty() && loses.is_empty() {
                     return Err(A::Error::custom(
-                        "a verdict needs `violates` or `loses`; if there is no violation and no loss, \
+                        "an expected result needs `violates` or `loses`; if there is no violation and no loss, \
                          write \"holds\"",
                     ));
                 }
                 if by.is_some() && loses.is_empty() {
                     return Err(A::Error::custom(
-                        "`by` gives the cause of a loss, but this verdict has no `loses`",
+                        "`by` gives the cause of a data loss, but this expected result has no `loses`",
                     ));
                 }
                 Ok(Verdict { violates, loses, by })

@@ -144,7 +144,7 @@ impl<'de> de::Deserialize<'de> for StartWord {
                 match (entry, map.next_key::<String>()?) {
                     (Some((key, span)), None) if key == "ago" => Ok(StartWord(StartAt::Ago(span.0))),
                     _ => Err(A::Error::custom(format!(
-                        "this is not a valid start position; expected {EXPECTED}"
+                        "this is not a valid consumer start position; expected {EXPECTED}"
                     ))),
                 }
             }

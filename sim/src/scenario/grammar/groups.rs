@@ -146,8 +146,8 @@ pub struct ResultsAre {
     pub group: String,
     /// The record's key, or its value if it has no key.
     pub of: String,
-    /// How often the record was processed. Each time an application processes the record counts once, but all
-    /// applications with `once_per_key` together count once.
+    /// How often the record was processed. The applications that deduplicate by key (`once_per_key`) together add at
+    /// most 1 to this count. Every other application adds 1 each time it processes the record.
     pub count: usize,
 }
 

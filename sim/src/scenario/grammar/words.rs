@@ -422,8 +422,8 @@ impl<T: JsonSchema> JsonSchema for Many<T> {
     }
 }
 
-/// A map from names to values, kept in file order. The order has no meaning (see [`crate::scenario::order`]). A
-/// duplicate name is an error, which serde's own maps would silently accept.
+/// A map from names to values in a scenario file, kept in file order. The order has no meaning (see
+/// [`crate::scenario::order`]). A duplicate name is an error, whereas serde's own maps would silently accept it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Table<T>(pub Vec<(String, T)>);
 

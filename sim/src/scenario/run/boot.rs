@@ -31,7 +31,8 @@ impl Runner<'_> {
         let ready = self.ready;
         let cluster = Path::default().key("cluster");
         let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
-        // Looking up znodes by path costs more than most events, so skip the check while no role has changed.
+        // Looking up znodes by path is slower than simulating most events. Repeat the lookup only after the role of a
+        // node has changed.
         let looked_at = Cell::new(None);
         self.boot_until("every broker is registered and one is the controller", &cluster, &|runner| {
             let version = Some(runner.world.version(LooksAt::ROLES));

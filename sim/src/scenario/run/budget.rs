@@ -1,9 +1,9 @@
 //! Resource limits of a run. A run that reaches a limit stops and reports which one.
 //!
 //! Memory is estimated from the simulation's own state, so that a run stops at the same event on every machine. The
-//! estimate covers the contents of disks, records buffered in producers, and a fixed size for each tracked batch,
-//! producer send request and line of output. The estimate is close to the real memory use, but higher when records are
-//! large, because replicas share their bytes.
+//! estimate covers the contents of disks and the records buffered in producers. It adds a fixed size for each tracked
+//! batch, each call that passes records to a producer, and each line of output. The estimate is close to the real
+//! memory use, but higher when records are large, because replicas share their bytes.
 
 use super::{Runner, Stop, Unmet};
 use crate::checkers::history::CommittedLog;
@@ -39,9 +39,10 @@ impl Default for Budget {
 /// so that the cost stays negligible.
 const MEMORY_CHECK_INTERVAL: u64 = 4096;
 
-/// The estimated bytes of one batch's entry in a list kept by the checkers or by a broker.
+/// The estimated memory, in bytes, that a property checker or a broker needs to track one record batch.
 const BATCH: u64 = 64;
-/// The estimated memory, in bytes, that the checkers need to track one send request of an application to its producer.
+/// The estimated memory, in bytes, that the property checkers need to track one call in which an application passes
+/// records to its producer.
 const SEND: u64 = 400;
 /// The estimated memory, in bytes, of one line in the printed story of a run.
 const LINE: u64 = 500;
@@ -67,7 +68,11 @@ impl Runner<'_> {
         } else {
             return Ok(());
         };
-        let instead = vec![format!("{} events in {} ms", self.world.events(), self.world.now().millis())];
+        let instead = vec![format!(
+            "the run had {} events in {} ms of virtual time",
+            self.world.events(),
+            self.world.now().millis()
+        )];
         Err(Stop::Unmet(Unmet { what: spent, instead, place: self.place(path) }))
     }
 }
@@ -100,7 +105,7 @@ fn held(world: &World) -> u64 {
         + world.recorder.entries().len() as u64 * LINE
 }
 
-/// Returns the number of batch entries kept for a partition by the checkers and in the brokers' indexes.
+/// Returns how many entries the property checkers and the brokers' indexes keep for the record batches of a partition.
 fn entries(ghost: &CommittedLog) -> usize {
     let logs: usize = ghost.replicas.iter().map(|seen| 2 * seen.batches.len()).sum();
     let once = ghost.committed.len() + ghost.links.len() + ghost.reads.len() + ghost.sent.len();

@@ -6,8 +6,8 @@ use crate::scenario::compare::fits;
 use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 
-/// The message that explains why a step without effect is only a warning. It is the last line of [`Unmet::instead`] for
-/// such a step.
+/// The message that explains why a scenario step without effect causes a warning instead of a failure. It is the last
+/// line of [`Unmet::instead`] for such a step.
 pub(in crate::scenario) const ONLY_A_WARNING: &str = "the scenario still produces its expected violation";
 
 /// Removes from `result` the reports of steps without effect and of missing events, if runs in the scenario's other
@@ -45,9 +45,9 @@ fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mu
     }
 }
 
-/// Turns steps without effect into warnings if the scenario file expects a property violation and the run produces it:
-/// such a file cannot have passed by testing nothing. The violation may occur in another release, unless the file
-/// expects one in this release.
+/// Reports steps without effect as warnings instead of failures, if the run violates a property as the scenario file
+/// expects. That violation shows that the scenario does test something. If the file expects no violation in this
+/// release, an expected violation in another release also counts.
 fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     if !result.in_vain {
         return;
@@ -76,8 +76,8 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u
     })
 }
 
-/// Returns whether all events listed in `sees` occur in another release listed in `verdicts`. Always false if the file
-/// names the release whose run is printed (`told`).
+/// Returns whether all the events that the scenario file requires (`sees`) occur in another of its Kafka releases.
+/// Always false if the file names the release in which they must occur (`told`).
 fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);

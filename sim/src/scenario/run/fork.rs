@@ -69,11 +69,12 @@ pub struct Going<'a> {
     pub count_notes: bool,
     /// The resource limits of the run.
     pub budget: Budget,
-    /// Whether to skip steps whose condition is not met, in addition to steps that cannot be executed.
+    /// Whether a step whose condition is not met is skipped instead of ending the run. Steps that cannot be executed
+    /// are always skipped.
     pub forgiving: bool,
     /// The snapshot of an earlier run to resume, or `None` to run from the start.
     pub from: Option<&'a Fork>,
-    /// A new seed to use from the starting point on.
+    /// A new random seed, which replaces the old one from the point at which the run starts or resumes.
     pub reseed: Option<u64>,
     /// Which snapshots of the run to keep for resuming it later.
     pub keep: Keep,
@@ -145,8 +146,9 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
 
 impl Fork {
     /// Returns whether the scenario `other` can resume this snapshot, which was taken from a run of the scenario `of`.
-    /// Both scenarios must have the same cluster, the same steps up to the snapshot, and the same kinds of tracked
-    /// conditions. The caller must also use the same seed and Kafka release.
+    /// Both scenarios must have the same cluster and the same steps up to the snapshot. They must also agree in whether
+    /// they have conditions on inactivity (`quiet`) and on consumed records, which need extra tracking. The caller must
+    /// use the same seed and Kafka release.
     pub fn fits(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -222,7 +224,7 @@ impl Runner<'_> {
                     |met| match met {
                         true => Ok(()),
                         false => Err(self.unmet(
-                            "the condition was not met in time".to_owned(),
+                            "the step's condition was not met before its timeout".to_owned(),
                             std::slice::from_ref(condition),
                             &path,
                         )),

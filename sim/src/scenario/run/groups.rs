@@ -33,14 +33,14 @@ pub struct Applications {
     assigned: BTreeMap<NodeId, Vec<(TopicPartition, StartAt)>>,
     /// The consumers whose applications have stopped polling.
     pub away: BTreeSet<NodeId>,
-    /// The partitions that each consumer has paused since it last started.
+    /// The partitions that each consumer has paused after its latest start.
     pub paused: BTreeSet<(NodeId, TopicPartition)>,
     /// The consume-transform-produce applications.
     pub transforms: Vec<Transform>,
-    /// The group metadata from each consumer's last join. `groupMetadata()` still returns it after the member is
+    /// The group metadata from each consumer's most recent join. `groupMetadata()` still returns it after the member is
     /// removed from the group.
     pub joined: BTreeMap<NodeId, ConsumerGroupMetadata>,
-    /// The transactional ids that an admin tool listed last.
+    /// The transactional ids in the most recent output of the admin tool that lists transactions.
     pub listed: Vec<TransactionListing>,
 }
 

@@ -32,11 +32,13 @@ type StepLocation = (Path, &'static str);
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
-    /// Pending transactional calls, oldest first: the producer, the call, and the step if it must have an effect.
+    /// The transactional producer calls that have not returned yet, oldest first. Each entry has the producer and the
+    /// call. It also has the scenario step that made the call, if that step is required to have an effect.
     calls: Vec<(NodeId, TransactionCall, Option<StepLocation>)>,
-    /// The number of watches that were set on network links so far, to detect whether any message uses those links.
+    /// The number of watches that were set on network links so far. A watch detects whether any message is sent on the
+    /// links that a scenario step changed.
     watches: u32,
-    /// Whether the scenario has a condition on `IllegalStateException`. Computed on first use.
+    /// Whether the scenario has a condition that expects an `IllegalStateException`. Computed on first use.
     is_about_illegal_state: Option<bool>,
 }
 
@@ -60,12 +62,13 @@ pub(in crate::scenario) enum Needs {
     Process(NodeId),
     /// The step has an effect only if a process runs on this machine.
     Machine(NodeId),
-    /// A process on this machine must hit the disk fault. The number is the count of such hits before the step.
+    /// The step has an effect only if a process on this machine hits the disk fault. The number counts how often that
+    /// had happened before the step.
     Disk(NodeId, u64),
-    /// This message filter of a `hold`, `delay` or `drop` step must match a message.
+    /// The `hold`, `delay` or `drop` step has an effect only if its filter matches a message.
     Message(MessageRuleId),
-    /// A message must be sent on one of these network links. The number identifies the watch that detects such a
-    /// message.
+    /// The step has an effect only if a message is sent on one of these network links. The number identifies the watch
+    /// that the simulated network uses to detect such a message.
     Links(u32, Vec<(NodeId, NodeId)>),
     /// The step has an effect only if one of these consumer applications processes a record.
     Work(Vec<NodeId>),
@@ -159,16 +162,16 @@ impl InVain {
     }
 }
 
-/// Returns whether all steps of a scenario are allowed to have no effect: the file sets `may_miss`, or it is a
-/// generated scenario saved by a version of `trial explore` that did not write `may_miss`.
+/// Returns whether all steps of a scenario are allowed to have no effect. That is so if the file sets `may_miss`. It is
+/// also so for a file saved by an older version of `trial explore`, which did not write that key.
 pub(in crate::scenario) fn may_miss(scenario: &Scenario) -> bool {
     let is_found = |line: &String| line.starts_with("trial replay era=");
     scenario.may_miss || scenario.ties == Ties::Drawn && scenario.about.first().is_some_and(is_found)
 }
 
 impl Runner<'_> {
-    /// Called before a step is executed. Returns whether the step would change anything, or true if effects are not
-    /// checked.
+    /// Returns whether a scenario step that is about to be executed would change anything. Always true if the run does
+    /// not check the effects of steps.
     pub(super) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
         let Some(mut in_vain) = self.in_vain.take() else { return true };
         step.ends(self, &mut in_vain);
@@ -200,8 +203,8 @@ impl Runner<'_> {
         in_vain.open.push(Open { path: at.step.clone(), verb: at.verb, needs, since });
     }
 
-    /// Called before a step undoes an earlier `verb` step on the same process. If no time has passed in between, the
-    /// earlier step is reported as having no effect.
+    /// Reports an earlier step with the verb `verb` as having no effect, if no time has passed after that step. Called
+    /// when the next step is about to undo that step on the same process.
     pub fn undo(&self, in_vain: &mut InVain, verb: &str, target: Option<NodeId>) {
         let now = self.world.now();
         self.check_pending(in_vain, |open| {
@@ -209,7 +212,8 @@ impl Runner<'_> {
         });
     }
 
-    /// Stops tracking the steps whose requirement for an effect matches `ends`, and reports those that had no effect.
+    /// Selects the earlier steps for whose requirement ([`Needs`]) `ends` returns true. Reports those that have had no
+    /// effect, and stops tracking all of the selected steps.
     pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
         self.check_pending(in_vain, |open| ends(&open.needs));
     }
@@ -234,23 +238,23 @@ impl Runner<'_> {
             return None;
         }
         if open.since == Some(self.world.now()) {
-            return Some("no time passed after it".to_owned());
+            return Some("no time passed after the step".to_owned());
         }
         match &open.needs {
             Needs::Gone(node) => Some(format!("{} stopped before it could execute the step", name(node))),
             Needs::Process(node) | Needs::Machine(node) | Needs::Disk(node, _) if open.since.is_none() => {
-                Some(format!("{} did not run after it", name(node)))
+                Some(format!("{} did not run after the step", name(node)))
             }
             Needs::Time | Needs::Standstill(_) | Needs::Process(_) | Needs::Machine(_) => None,
             Needs::Disk(node, _) => Some(format!("{} never hit the disk fault", name(node))),
             Needs::Message(rule) => {
-                (network.rules.taken(*rule) == 0).then(|| "no message matched".to_owned())
+                (network.rules.taken(*rule) == 0).then(|| "no message matched the step's filter".to_owned())
             }
             Needs::Links(watch, _) => network
                 .links
                 .is_silent(*watch)
-                .then(|| "no message was sent on those links in the meantime".to_owned()),
-            Needs::Work(_) => Some("no application processed a record after it".to_owned()),
+                .then(|| "no message was sent on the affected network links".to_owned()),
+            Needs::Work(_) => Some("no application processed a record after the step".to_owned()),
             Needs::Input(_) => Some("no instance of the application received a record".to_owned()),
         }
     }
@@ -295,7 +299,9 @@ impl Runner<'_> {
             .collect();
         if self.regardless || self.ready.is_changed {
             for unmet in &missed {
-                self.world.recorder.say(Voice::Says, &format!("Not as in the file: {}.", unmet.what));
+                self.world
+                    .recorder
+                    .say(Voice::Says, &format!("Not as the scenario describes: {}.", unmet.what));
             }
             self.missed.append(&mut missed);
         }
@@ -304,8 +310,8 @@ impl Runner<'_> {
         Err(Stop::Unmet(first))
     }
 
-    /// Returns the failure for a trigger (`when`) that has not fired by the end of the run. If its `within` limit has
-    /// expired, the printed story of the run reports that instead.
+    /// Returns the failure to report for a `when` step whose nested steps have not run by the end of the scenario. If
+    /// the step's timeout (`within`) has expired, prints that in the output of the run instead.
     fn never_fired(&mut self, trigger: &Trigger) -> Option<Miss> {
         let Trigger { when, path, due, may_miss, .. } = trigger;
         let condition = &when.condition;

@@ -67,7 +67,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 r#"{ "run_until": { "alive": "broker-0" } }"#,
             ],
-            "2 `produce` had no effect: no time passed after it",
+            "2 `produce` had no effect: no time passed after the step",
         ),
         (
             vec![
@@ -75,7 +75,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 r#"{ "run_until": { "acked": "m1" } }"#,
             ],
-            "2 `kill` had no effect: no time passed after it",
+            "2 `kill` had no effect: no time passed after the step",
         ),
         (
             vec![
@@ -91,7 +91,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 SECOND,
             ],
-            "3 `produce` had no effect: producer-1 did not run after it",
+            "3 `produce` had no effect: producer-1 did not run after the step",
         ),
         // Triggers (`when`) that have no effect.
         (
@@ -112,7 +112,7 @@ fn steps_without_effect_are_reported() {
         // Steps that hold, delay or drop messages without effect.
         (
             vec![r#"{ "drop": { "api": "DeleteRecords" } }"#, SECOND],
-            "2 `drop` had no effect: no message matched",
+            "2 `drop` had no effect: no message matched the step's filter",
         ),
         (
             vec![
@@ -120,7 +120,7 @@ fn steps_without_effect_are_reported() {
                 SECOND,
                 r#"{ "release": "d" }"#,
             ],
-            "2 `delay` had no effect: no message matched",
+            "2 `delay` had no effect: no message matched the step's filter",
         ),
         (vec![r#"{ "release": "all" }"#, SECOND], "!2 there is nothing to release"),
         // Steps on network links that have no effect.
@@ -139,11 +139,11 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "cut": { "from": "producer-1", "to": "consumer-2" } }"#, SECOND],
-            "2 `cut` had no effect: no message was sent on those links in the meantime",
+            "2 `cut` had no effect: no message was sent on the affected network links",
         ),
         (
             vec![r#"{ "slow_link": { "from": "broker-0", "to": "broker-1", "latency": "1ms" } }"#, SECOND],
-            "2 `slow_link` had no effect: the link already has these parameters",
+            "2 `slow_link` had no effect: the network link already has these parameters",
         ),
         (
             vec![r#"{ "sync_clock": "broker-1" }"#, SECOND],
@@ -155,7 +155,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "sync_clock": "broker-1" }"#,
                 SECOND,
             ],
-            "2 `skew_clock` had no effect: no time passed after it",
+            "2 `skew_clock` had no effect: no time passed after the step",
         ),
         (
             vec![r#"{ "reset": { "between": ["producer-1", "consumer-2"] } }"#, SECOND],
@@ -173,7 +173,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#,
                 SECOND,
             ],
-            "2 `disk` had no effect: no time passed after it",
+            "2 `disk` had no effect: no time passed after the step",
         ),
         (
             vec![
@@ -184,7 +184,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "pause": "broker-0" }"#, r#"{ "resume": "broker-0" }"#, SECOND],
-            "2 `pause` had no effect: no time passed after it",
+            "2 `pause` had no effect: no time passed after the step",
         ),
         (
             vec![
@@ -192,7 +192,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#,
                 SECOND,
             ],
-            "2 `slow_cpu` had no effect: no time passed after it",
+            "2 `slow_cpu` had no effect: no time passed after the step",
         ),
         (
             vec![
@@ -201,7 +201,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "poll_again": "consumer-1" }"#,
                 SECOND,
             ],
-            "3 `stop_polling` had no effect: no time passed after it",
+            "3 `stop_polling` had no effect: no time passed after the step",
         ),
         (vec![r#"{ "resend": "producer-1" }"#, SECOND], "2 `resend` had no effect"),
         (vec![r#"{ "elect_preferred": "orders-0" }"#, SECOND], "2 `elect_preferred` had no effect"),
@@ -229,7 +229,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "process": { "by": "consumer-1", "each": "5ms" } }"#, SECOND],
-            "2 `process` had no effect: no application processed a record after it",
+            "2 `process` had no effect: no application processed a record after the step",
         ),
         (
             vec![r#"{ "seek": { "by": "consumer-1", "of": "orders-0", "to": "latest" } }"#, SECOND],
@@ -262,7 +262,9 @@ fn validation_rejects_an_api_that_the_release_lacks() {
     let old = text.replace("\"3.9\"", "\"2.6\"");
     let said = ready(&old).unwrap_err().to_string();
     assert!(said.starts_with("x:2:20: Kafka 2.6.3 has no AlterPartition"), "{said}");
-    assert!(result(&text).unmet.is_some_and(|unmet| unmet.what.ends_with("no message matched")));
+    assert!(
+        result(&text).unmet.is_some_and(|unmet| unmet.what.ends_with("no message matched the step's filter"))
+    );
 }
 
 #[test]
@@ -276,7 +278,7 @@ fn a_step_with_an_effect_only_in_another_release_is_listed() {
         assert!(result.unmet.is_none() && result.not_reached.is_empty());
         result.only_elsewhere.into_iter().map(|unmet| unmet.what).collect::<Vec<_>>()
     };
-    assert_eq!(told(0), ["`hold` had no effect: no message matched"]);
+    assert_eq!(told(0), ["`hold` had no effect: no message matched the step's filter"]);
     assert_eq!(told(1), [""; 0]);
 }
 

@@ -1,9 +1,9 @@
 //! The internal topics for consumer offsets and transaction state. They exist before a scenario's first step, as in a
 //! cluster that has already served groups and transactions, and are created with the settings of the first broker.
 //!
-//! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
-//! exist (rule `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to
-//! the number of brokers, so that a small cluster works without further settings. A note tells the user of both.
+//! If the settings give a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
+//! exist (rule `offsets-topic`), and clients find no coordinator. If they give none, Kafka's default is lowered to the
+//! number of brokers, so that a small cluster works without further settings. In both cases a note informs the user.
 
 use super::boot::create_topic;
 use super::{Runner, Stop};
@@ -141,7 +141,7 @@ impl Setup {
 fn lowered(setting: &str, default: i64, brokers: i16) -> String {
     format!(
         "{setting} is lowered from its default, {default}, to the number of brokers, {brokers}; \
-         Kafka does not lower it: set it to see what Kafka does"
+         Kafka does not lower it: set it explicitly to get Kafka's behaviour"
     )
 }
 
@@ -162,7 +162,7 @@ pub(in crate::scenario) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String
         if brokers.iter().any(|broker| settings_of(&broker.name) != first) {
             let name = &brokers[0].name;
             notes.push(format!(
-                "the brokers differ in {prefix}*: {topic} is created with the settings of {name}"
+                "the brokers have different {prefix}* settings: {topic} is created with the settings of {name}"
             ));
         } else if let (Some((name, _)), Some(_)) = (first.first(), scenario.cluster.topics.get(topic)) {
             notes.push(format!("{name} has no effect on {topic}, which is created as `cluster.topics` says"));

@@ -1,7 +1,7 @@
 //! Read-only queries on a simulated cluster: which node has a role, what a replica contains, and what the controller
 //! has written.
 //!
-//! The queries read the same state as the checkers: znodes, replica views and disks.
+//! The queries read the same state as the property checkers: znodes, the state of each replica, and disks.
 
 use super::sends::values;
 use crate::scenario::problem::Problem;
@@ -118,7 +118,7 @@ impl<'a> Look<'a> {
             Role::Node(name) => nodes.find(name).ok_or_else(|| {
                 let problem = Problem::new(format!("there is no node `{name}`"));
                 match nodes.has_zookeeper() && name.starts_with("controller-") {
-                    true => problem.help("this run has ZooKeeper, and a broker is its controller"),
+                    true => problem.help("this run uses ZooKeeper, so one of the brokers is the controller"),
                     false => problem,
                 }
             }),
@@ -152,13 +152,13 @@ impl<'a> Look<'a> {
         let nodes = &self.0.nodes;
         let down = self.assigned(of).iter().filter_map(|broker| nodes.broker_node(*broker));
         let down: Vec<&str> = down.filter(|node| !self.runs(*node)).map(|node| nodes.name(node)).collect();
-        let leader = self
-            .leader(of)
-            .map_or("it has no leader".to_owned(), |leader| format!("{} is its leader", self.name(leader)));
+        let leader = self.leader(of).map_or("the partition has no leader".to_owned(), |leader| {
+            format!("{} is its leader", self.name(leader))
+        });
         match &down[..] {
             [] => format!("the partition has no more replicas; {leader}"),
-            [one] => format!("its replica on {one} is down; {leader}"),
-            many => format!("its replicas on {} are down; {leader}", many.join(", ")),
+            [one] => format!("the partition's replica on {one} is down; {leader}"),
+            many => format!("the partition's replicas on {} are down; {leader}", many.join(", ")),
         }
     }
 

@@ -189,8 +189,8 @@ pub fn run_watched<'a>(
     run_strict(ready, era, seed, record, |runner| runner.onlooker = Some(onlooker))
 }
 
-/// Runs a scenario, and continues when an `expect` fails or a `run_until` times out. Returns `None` if a step is
-/// impossible.
+/// Runs a scenario, and continues when an `expect` step fails or a `run_until` step times out. Returns `None` if a step
+/// cannot be executed.
 pub fn run_regardless(ready: &ValidScenario, era: &Era, seed: u64) -> Option<RunResult> {
     run_regardless_within(ready, era, seed, Budget::default())
 }
@@ -209,7 +209,8 @@ pub fn run_regardless_within(
     run_strict(ready, era, seed, false, regardless).ok()
 }
 
-/// Calls `set` on the runner, then runs the scenario from the start. An impossible step aborts the run.
+/// Runs a scenario from the start, after the callback `set` has configured the runner. A step that cannot be executed
+/// aborts the run.
 fn run_strict<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -258,7 +259,7 @@ pub(in crate::scenario) struct Runner<'a> {
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
     /// The result of the operator's last command.
     pub operator_result: Option<Result<(), OperatorError>>,
-    /// The ongoing partition reassignments that an admin tool listed last.
+    /// The ongoing partition reassignments in the most recent output of the admin tool that lists them.
     pub listed: Vec<OngoingReassignment>,
     /// The operator commands that have not completed yet.
     pub orders: VecDeque<Order>,
@@ -279,7 +280,8 @@ pub(in crate::scenario) struct Runner<'a> {
     skipped: Option<BTreeSet<String>>,
     /// Whether the run continues after a failed expectation, and reports it.
     regardless: bool,
-    /// Whether steps with an unmet condition are skipped too. Their paths are collected in `unmet`.
+    /// Whether a step whose condition is not met is skipped instead of ending the run. `unmet` collects the JSON paths
+    /// of such steps.
     forgiving: bool,
     unmet: BTreeSet<String>,
     missed: Vec<Unmet>,
@@ -364,8 +366,9 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Executes a step and tracks its effect. A lenient run skips an impossible step, and a `forgiving` run also skips
-    /// an unmet condition. A `regardless` run reports the unmet condition and continues.
+    /// Executes a scenario step and tracks whether it has an effect. The mode of the run decides what happens if the
+    /// step fails. A lenient run skips a step that cannot be executed. A `forgiving` run also skips a step whose
+    /// condition is not met. A `regardless` run reports the unmet condition and continues.
     fn attempt(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         if let Step::MayMiss(step) = step {
             return self.attempt_may_miss(step, path, in_trigger);
@@ -388,7 +391,8 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Executes a step marked `may_miss`. If the step fails, the failure is printed and the run continues.
+    /// Executes a step that is allowed to have no effect (`may_miss`). If the step fails, the failure is printed and
+    /// the run continues.
     fn attempt_may_miss(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         self.may_miss = true;
         let result = step.act(self, &At::new(step, &path, in_trigger));
@@ -418,7 +422,7 @@ impl<'a> Runner<'a> {
             return Err(Stop::Unmet(unmet));
         }
         if self.regardless {
-            self.world.recorder.say(Voice::Says, &format!("Not as in the file: {}.", unmet.what));
+            self.world.recorder.say(Voice::Says, &format!("Not as the scenario describes: {}.", unmet.what));
             self.missed.push(unmet);
         }
         self.unmet.insert(path.to_string());
@@ -431,8 +435,8 @@ impl<'a> Runner<'a> {
         gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
-        // The remaining steps may have no effect: they were generated, or the shrinker will run them without the steps
-        // around them.
+        // Allow the remaining steps to have no effect. They were generated at random, or the search for a smaller
+        // failing scenario will remove the steps around them.
         Scenario { steps, may_miss: true, ..scenario.clone() }
     }
 
@@ -452,8 +456,8 @@ impl<'a> Runner<'a> {
         Watch { world: &self.world, sends: &self.sends, era: self.era, quiet_since: self.quiet_since }
     }
 
-    /// Like [`Self::watch`], but the time without changes that a `quiet` condition needs is counted from `began` at the
-    /// earliest.
+    /// Returns the view of the run against which conditions are evaluated, like [`Self::watch`]. In this view, a
+    /// `quiet` condition counts only the inactivity after the time `began`.
     pub fn watch_since(&self, began: Time) -> Watch<'_> {
         Watch { quiet_since: self.quiet_since.max(began), ..self.watch() }
     }
@@ -565,7 +569,8 @@ impl<'a> Runner<'a> {
                 instead.push(line);
             }
         }
-        // If the run's events are recorded, add why each awaited record has not been acknowledged.
+        // For each record that the step waited for, add the error that kept it from being acknowledged. That error is
+        // known only if the run records its events.
         let awaited = conditions.iter().flat_map(|condition| match condition {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
@@ -579,8 +584,8 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns `steps` without those whose path is in `gone`, and without triggers that have no steps left. The remaining
-/// steps lose their own `may_miss` flag.
+/// Returns `steps` without those whose JSON path is in `gone`, and without `when` steps that have no nested steps left.
+/// The flag that allows a step to have no effect (`may_miss`) is removed from the remaining steps.
 fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     let mut left = Vec::new();
     for (index, step) in steps.iter().enumerate() {

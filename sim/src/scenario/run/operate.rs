@@ -15,7 +15,8 @@ const OPERATOR_TIMEOUT: Micros = Micros(130_000_000);
 pub enum Order {
     /// A scenario step is waiting for the result of the admin command.
     Awaited,
-    /// A trigger started the command in the background. The result must match what the step expects.
+    /// A `when` step started the admin command in the background. The command's result must match what the step
+    /// expects.
     Background {
         /// The JSON path, in the scenario file, of the step that started the admin command.
         path: Path,
@@ -42,7 +43,7 @@ pub struct Listing {
 impl Listing {
     fn difference(&self, runner: &Runner<'_>) -> Option<String> {
         let (wanted, is) = (&self.wanted, (self.listed)(runner));
-        (is != *wanted).then(|| format!("expected the tool to list {wanted}, but it listed {is}"))
+        (is != *wanted).then(|| format!("expected the admin tool to list {wanted}, but it listed {is}"))
     }
 }
 
@@ -106,7 +107,7 @@ impl Runner<'_> {
                 return Ok(());
             }
             Err(refused) => format!("refused with {}: {}", refused.newest_name(), refused.message),
-            Ok(()) => "the command succeeded".to_owned(),
+            Ok(()) => "the admin command succeeded".to_owned(),
         };
         let what = format!("expected the operator's command to be refused with {error}");
         Err(Stop::Unmet(Unmet { what, instead: vec![instead], place: self.place(path) }))

@@ -12,7 +12,7 @@ use kafka::messages::produce::Acks;
 use std::collections::BTreeSet;
 
 impl Runner<'_> {
-    /// Returns the records that steps scheduled but that never reached their producer.
+    /// Returns the records that scenario steps were due to send, but that were never passed to a producer.
     fn never_sent(&self) -> Vec<NeverSent> {
         let ledger = &self.world.checks.ledger;
         let named = self.sends.never_sent(ledger).into_iter();
@@ -76,7 +76,8 @@ impl Runner<'_> {
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));
         }
-        // The result names the setting or fault that allows the data loss only if it is the same for all lost records.
+        // Kafka allows data loss under some settings and faults, such as `acks=1`. Name such a cause in the run's
+        // result only if it is the same for all lost records.
         if let Some(first) = allowed_by.first()
             && allowed_by.iter().all(|other| other == first)
         {

@@ -25,7 +25,8 @@ use std::hash::Hasher;
 /// every 500 ms (`replica.fetch.wait.max.ms`).
 const SILENT: i64 = 1000;
 
-/// A hash of the cluster state that must stay unchanged for the `quiet` condition to hold.
+/// A hash of the cluster state. The `quiet` condition (no activity in the cluster) holds only while this hash stays the
+/// same.
 #[derive(Copy, Clone, Default)]
 pub(super) struct Fingerprint {
     /// The number of changes to the cluster state (`World::version`) when the hash was computed.
@@ -42,7 +43,7 @@ impl Fingerprint {
             debug_assert_eq!(
                 self.hash,
                 fingerprint(world),
-                "a replica changed without being marked as changed"
+                "a replica's state changed, but the replica was not marked as changed"
             );
             return false;
         }
@@ -60,7 +61,7 @@ impl Watch<'_> {
     /// Describes why the `quiet` condition (nothing changes in the cluster) does not hold.
     pub(in crate::scenario) fn unrest_in_words(&self) -> Vec<String> {
         let last =
-            format!("the last change, or the start of the wait, was at {} ms", self.quiet_since.millis());
+            format!("the cluster last changed, or the wait started, at {} ms", self.quiet_since.millis());
         std::iter::once(last).chain(self.due()).collect()
     }
 

@@ -26,8 +26,8 @@ pub struct RunResult {
     pub ended: Time,
     /// The violated properties and the lost records.
     pub verdict: Verdict,
-    /// The number of lost batches of generated records, which have no names. This count is the last entry of
-    /// `verdict.loses`.
+    /// The number of lost batches of records with generated values. Such records have no names, so `verdict.loses` has
+    /// only this count, as its last entry.
     pub nameless_losses: u64,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -35,7 +35,7 @@ pub struct RunResult {
     pub audit: Audit,
     /// Statistics of what the clients experienced.
     pub figures: Figures,
-    /// The longest time that a producer waited for an acknowledgement, and the partition concerned.
+    /// The longest time that a producer waited for an acknowledgement, and the partition that it waited for.
     pub longest_wait: Option<(TopicPartition, Micros)>,
     /// The first reason why the run did not do what its file describes, if any: it ended early, or a step had no
     /// effect.
@@ -43,15 +43,17 @@ pub struct RunResult {
     /// All reasons why the run did not do what its file describes. Steps without effect are collected at the end of the
     /// run.
     pub not_reached: Vec<Unmet>,
-    /// Whether the run completed, and `not_reached` contains only steps without effect.
+    /// Whether the run reached its end, and its only fault is that some steps had no effect (see `not_reached`).
     pub in_vain: bool,
-    /// Steps that had no effect in this release and do not fail the run: they have an effect in another release listed
-    /// in `verdicts`, or the run has the violation that the file expects ([`RunResult::warnings`]).
+    /// Steps that had no effect in this Kafka release, but do not fail the run. Either they have an effect in another
+    /// of the scenario's releases, or the run has the property violation that the file expects
+    /// ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
-    /// Unmet conditions that did not stop the run, because it used other settings than the file.
+    /// Conditions of the scenario that were not met but did not stop the run, because the file's settings were
+    /// overridden.
     pub missed: Vec<Unmet>,
-    /// Events that the file requires (`sees`) but that did not occur. Only set if the run recorded its events and is in
-    /// the release whose run is printed by default.
+    /// Events that the scenario file requires (`sees`) but that did not occur. They are checked only in the release
+    /// whose run is printed by default, and only if the run recorded its events.
     pub unseen: Vec<String>,
     /// The simulated cluster at the end of the run, with the recorded events.
     pub world: World,

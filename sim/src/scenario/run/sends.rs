@@ -28,11 +28,12 @@ pub enum Told {
     Failed(Time, ClientError),
 }
 
-/// Named records that an application passed to its producer together.
+/// Records with explicit values that an application passed to its producer in one command.
 #[derive(Clone, Debug)]
 struct Named {
     by: NodeId,
-    /// The partition that the application specified. It may be unknown, in which case the producer chooses one.
+    /// The partition that the application specified. If it is the placeholder for an unknown partition, the producer
+    /// chooses one.
     partition: TopicPartition,
     key: Option<Bytes>,
     values: Vec<String>,
@@ -51,18 +52,20 @@ pub enum Payload {
 #[derive(Clone, Default, Debug)]
 pub struct Sends {
     sent: u64,
-    /// The named records of each send request to a producer. An entry is removed when its records are sent again.
+    /// The records with explicit values in each command that an application gave its producer. An entry is removed when
+    /// its records are sent again.
     named: BTreeMap<SendId, Named>,
-    /// For each named record, the id of the latest request to send it.
+    /// For each record value, the id of the latest command that passed the record to a producer.
     by_name: BTreeMap<String, SendId>,
     read: BTreeSet<(String, NodeId)>,
-    /// For each record that was read, the name under which its processing is counted: its key, or else its value.
+    /// For each consumed record (by partition and offset), its key, or its value if it has no key. This text identifies
+    /// the record when counting how often it was processed.
     keys: BTreeMap<(TopicPartition, Offset), String>,
     /// The number of times that each application has processed each record.
     done: BTreeMap<(String, NodeId), usize>,
     batches: BTreeMap<String, Vec<String>>,
     filler: u64,
-    /// The number of unnamed records passed to each producer.
+    /// The number of records with generated values that were passed to each producer.
     fillers: BTreeMap<NodeId, u64>,
     /// The calls made on transactional producers.
     pub calls: Calls,
@@ -89,8 +92,8 @@ impl Sends {
         }
     }
 
-    /// Like [`Self::produce`], for one round of a workload: the producer receives all its unnamed records in one
-    /// command.
+    /// Like [`Self::produce`], for steady background traffic: passes all the generated records of one interval to the
+    /// producer in one command.
     pub fn produce_at_once(
         &mut self,
         by: NodeId,
@@ -126,8 +129,8 @@ impl Sends {
         self.send(Named { by, partition, key, values: values.to_vec() })
     }
 
-    /// Resends an application's named records that have no result yet, oldest first. Returns their names and the
-    /// commands.
+    /// Resends an application's records that have been neither acknowledged nor reported as failed, oldest first. Only
+    /// records with explicit values are resent. Returns those values and the commands for the producer.
     pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<Command>) {
         let is_open = |send: &SendId| ledger.get(*send).is_none_or(|entry| entry.outcome == Outcome::Open);
         let mine = self.named.iter().filter(|(send, named)| named.by == by && is_open(send));
@@ -156,7 +159,8 @@ impl Sends {
         Command::Produce { send, partition, records }
     }
 
-    /// Returns the command that makes a producer send unnamed records. `load` is their count and value size.
+    /// Returns the command that makes a producer send records with generated values. `load` is their count and value
+    /// size.
     fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> Command {
         Command::Produce { send: self.next(), partition, records: self.nameless(load, key) }
     }
@@ -209,7 +213,7 @@ impl Sends {
         }
     }
 
-    /// Returns, for each producer, the number of unnamed records that never reached it.
+    /// Returns, for each producer, how many records with generated values were due to be sent but never reached it.
     pub fn fillers_never_sent(&self, ledger: &Ledger) -> Vec<NeverSent> {
         let mut missing = self.fillers.clone();
         for send in ledger.sends().filter(|send| !send.is_named()) {
@@ -274,12 +278,12 @@ impl Sends {
     }
 }
 
-/// Returns the offset and value of each record in a batch that the scenario names by its value.
+/// Returns the offset and value of each record in a batch. Scenario files identify records by these values.
 pub fn values(batch: &RecordBatch) -> Vec<(Offset, String)> {
     keys_and_values(batch).into_iter().map(|(offset, _, value)| (offset, value)).collect()
 }
 
-/// Returns the offset, key and value of each record in a batch that the scenario names by its value.
+/// Returns the offset, key and value of each record in a batch. Scenario files identify records by these values.
 pub(super) fn keys_and_values(batch: &RecordBatch) -> Vec<(Offset, Option<String>, String)> {
     let key = |key: Bytes| (key.first() != Some(&0)).then(|| String::from_utf8_lossy(&key).into_owned());
     let records = batch.records().map_while(Result::ok);

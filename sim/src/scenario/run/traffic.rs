@@ -12,11 +12,11 @@ use std::collections::VecDeque;
 pub enum Load {
     /// Records with explicit values, which are sent one at a time.
     Named(VecDeque<String>),
-    /// Generated records, which have no names and are sent in repeated rounds.
+    /// Records with generated values. A fixed number of them is sent in each interval.
     Filler {
-        /// The number of rounds of records that are still to be sent.
+        /// The number of intervals in which records are still to be sent.
         left: u64,
-        /// The number of records that are sent in each round.
+        /// The number of records that are sent in each interval.
         records: u64,
         /// The size of each value, in bytes.
         size: u32,

@@ -50,8 +50,8 @@ pub struct Transform {
     told: Option<Result<(), ClientError>>,
     /// The records that `poll` returned during the current event.
     returned: Poll,
-    /// Earlier polls that are not committed yet, each with the group metadata at that time. Each poll becomes one
-    /// transaction.
+    /// The results of earlier `poll` calls whose offsets are not committed yet, each with the group metadata at that
+    /// time. The records of each `poll` are processed in one transaction.
     polls: VecDeque<(ConsumerGroupMetadata, Poll)>,
 }
 
@@ -60,9 +60,9 @@ pub struct Transform {
 struct Poll {
     /// The output records that have not been sent yet.
     results: Vec<ToSend>,
-    /// Whether one of the partitions that `poll` returned records for has been revoked since that `poll`.
+    /// Whether a partition that this `poll` returned records for was revoked after the `poll`.
     is_revoked: bool,
-    /// The consumer's positions before the `poll`, for the partitions that it has owned ever since.
+    /// The consumer's positions before the `poll`. A partition is removed from this map when the consumer loses it.
     began: BTreeMap<TopicPartition, Offset>,
     /// The consumer's positions after the `poll`.
     ended: BTreeMap<TopicPartition, Offset>,
@@ -106,7 +106,8 @@ impl Transform {
         }
     }
 
-    /// Handles a result that the consumer or the producer delivers to this application instance.
+    /// Handles a result that the consumer or the producer delivers to this instance of a consume-transform-produce
+    /// application.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let reads = node == self.consumer && !matches!(self.stage, Stage::Inits | Stage::Ended);
         match delivery {
@@ -232,7 +233,7 @@ impl Runner<'_> {
         }
     }
 
-    /// If `poll` has returned records, the application stops polling and works on them.
+    /// Makes a consume-transform-produce application stop polling and start processing, if `poll` has returned records.
     fn take_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         let (consumer, to, stage, poll) =
@@ -257,7 +258,7 @@ impl Runner<'_> {
         self.applications.does(consumer).threads > 0
     }
 
-    /// The application polls again, unless a `stop_polling` step forbids it.
+    /// Makes a consumer's application poll again, unless a `stop_polling` step has stopped it.
     fn resume_polling(&mut self, consumer: NodeId) {
         if !self.applications.away.contains(&consumer) {
             self.tell(consumer, MemberCommand::Poll(true));
@@ -300,7 +301,8 @@ impl Runner<'_> {
         self.call(index, Stage::SendsOffsets, send_offsets);
     }
 
-    /// Starts a transaction for the next pending poll, or resumes polling if there is none.
+    /// Starts a transaction for the records of the oldest `poll` that is not processed yet. Resumes polling if there is
+    /// no such `poll`.
     fn start_next_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         if own.polls.is_empty() {

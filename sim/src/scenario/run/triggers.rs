@@ -26,8 +26,8 @@ pub(super) struct Trigger {
     pub due: Option<Time>,
     /// The parts of the cluster state that the condition reads. `None` if changes to some of them are not tracked.
     looks_at: Option<LooksAt>,
-    /// The number of changes to the cluster state (`World::version`) when the condition was last found false, if it
-    /// was.
+    /// The value of the cluster's change counter (`World::version`) when the condition was last evaluated as false.
+    /// `None` if that has not happened yet.
     false_in: Option<u64>,
 }
 
@@ -40,8 +40,8 @@ pub(super) struct Triggers {
     forgotten: Vec<Trigger>,
     /// The earliest time at which a trigger's steps are due.
     next_due: Option<Time>,
-    /// A count of cluster state changes (`World::version`) and a time: no trigger can fire before that time unless the
-    /// count changes.
+    /// Lets the runner skip checking the waiting `when` steps. None of them can fire before the given time, as long as
+    /// the count of cluster state changes (`World::version`) keeps the given value.
     rest: Option<(u64, Time)>,
 }
 
@@ -62,8 +62,8 @@ impl Triggers {
         self.next_due = self.waiting.iter().filter_map(|trigger| trigger.due).min();
     }
 
-    /// Returns the time until which no trigger needs checking unless the cluster state changes, or `None` if a trigger
-    /// must be checked after every event.
+    /// Returns the earliest time at which a waiting `when` step must be checked again, assuming that the cluster state
+    /// does not change. Returns `None` if one of them must be checked after every event.
     fn idle_until(&self) -> Option<Time> {
         self.waiting.iter().try_fold(Time::NEVER, |others, trigger| {
             Some(others.min(trigger.due.or(trigger.false_in.map(|_| trigger.until))?))
@@ -97,7 +97,7 @@ impl Runner<'_> {
             let waits = |trigger: &Trigger| trigger.due.is_some() || !self.condition_holds(trigger);
             debug_assert!(
                 self.triggers.waiting.iter().all(waits),
-                "a trigger's condition became true, but no change of the cluster state was counted"
+                "the condition of a `when` step became true, but no change of the cluster state was counted"
             );
             return Ok(());
         }

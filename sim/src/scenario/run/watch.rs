@@ -19,7 +19,8 @@ pub struct Watch<'a> {
     pub sends: &'a Sends,
     /// The Kafka release in which the scenario is run.
     pub era: &'a Era,
-    /// The time since which the cluster has not changed, or the start of the step's wait if that is later.
+    /// The start of the current period of inactivity: the time of the cluster's last change, or the start of the step's
+    /// wait if that is later.
     pub quiet_since: Time,
 }
 

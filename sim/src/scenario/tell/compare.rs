@@ -19,8 +19,8 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
     lines
 }
 
-/// Returns whether the result of a run matches the expected result. The order of lost records is ignored, and `batches`
-/// matches any positive number of lost batches of generated records.
+/// Returns whether the result of a run matches the expected result. The order of lost records is ignored. In the
+/// expected result, the word `batches` without a number matches one or more lost batches of generated records.
 pub fn fits(expected: &Verdict, is: &Verdict) -> bool {
     is.violates == expected.violates && is.by == expected.by && same_losses(expected, is)
 }

@@ -445,7 +445,7 @@ pub fn page(all: &[ValidScenario], directory: &str) -> String {
     sorted.retain(|(path, _)| is_lesson(path));
     sorted.sort_by_key(|(path, _)| place(path));
     let mut text = INTRODUCTION.to_owned();
-    text += "\n## Read these five first\n\n";
+    text += "\n## Read these five scenarios first\n\n";
     for first in FIRST {
         let found = sorted.iter().find(|(path, _)| path == first);
         let title = found.map_or("", |(_, ready)| ready.scenario().title.as_str());

@@ -13,9 +13,9 @@
 //! records. If no candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which
 //! describe the unmodified release.
 //!
-//! The search takes many runs. The table that compares releases uses as many as it needs ([`differences`]). The printed
-//! story of a run spends no more events on the search than on checking the file's expected results ([`neighbours`]). If
-//! that is not enough, the story names the command that finds the answer.
+//! The search takes many runs. For the table that compares releases, it may use as many as it needs ([`differences`]).
+//! For the heading of a single printed run, it may simulate only as many events as it takes to check the file's
+//! expected results ([`neighbours`]). If that is not enough, the heading names the command that finds the answer.
 //!
 //! A run reports which rules were applied ([`kafka::note::Decided`]). Those need not be the rules that cause the
 //! difference.
@@ -38,11 +38,11 @@ pub type Came<'a> = (&'a Era, &'a Verdict);
 /// The reason why a scenario has different results in two Kafka releases.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deciding {
-    /// The release-dependent rules that cause the different results, in the order of the rule list. Empty if no rule
-    /// causes the difference.
+    /// The release-dependent rules that cause the different results, in the order in which Trial defines its rules.
+    /// Empty if no rule causes the difference.
     pub rules: Vec<&'static str>,
-    /// Whether the result changes only if all the `rules` are swapped together. If false, swapping any one of them is
-    /// enough.
+    /// If true, the scenario's result changes only when all the `rules` take their values from the other release. If
+    /// false, changing any one of them is enough.
     pub together: bool,
     /// Whether the difference between the two releases is stable across seeds, is chance, or was not investigated.
     pub known: Known,
@@ -56,7 +56,8 @@ pub enum Known {
     Steady,
     /// The difference depends on the seed: either release can end with either result.
     Chance,
-    /// The reason for the different results is unknown, because finding it would take longer than the run itself.
+    /// The reason why the two releases have different results is unknown, because finding it would take longer than the
+    /// run itself.
     Open,
 }
 
@@ -90,7 +91,7 @@ impl Deciding {
                 format!("{era} ends differently by chance: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`")
             }
             Known::Open => {
-                format!("{era} has a different expected verdict: `trial eras {file}` finds out why")
+                format!("{era} has a different expected result: `trial eras {file}` finds out why")
             }
         }
     }
@@ -101,10 +102,10 @@ impl Deciding {
         let file = &ready.parsed.source.name;
         let what = match self.known {
             Known::Chance => format!(
-                "the difference depends on the seed, not on a rule: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
+                "the result depends on the seed, not on the release: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
             ),
             _ if self.rules.is_empty() => {
-                "release rules alone do not explain the difference; messages or settings also changed."
+                "release-dependent rules do not explain the different result; messages or settings also changed."
                     .to_owned()
             }
             _ => format!("{} makes the difference.", self.in_words(str::to_owned)),
@@ -116,12 +117,12 @@ impl Deciding {
 /// The number of seeds suggested to the user for seeing that a result depends on the seed.
 const SEEDS_TO_SEE: u64 = 50;
 
-/// The number of additional seeds with which two releases must show the same difference in their results.
+/// The number of extra seeds that are run to confirm that a scenario ends differently in two Kafka releases.
 const CONFIRMING_SEEDS: u64 = 3;
 /// The number of seeds with which two releases are run if the result of one release varies with the seed.
 const SAMPLED_SEEDS: u64 = 32;
-/// The number of sampled seeds with which two releases must show the same difference in their results, with no seed
-/// showing the reverse. If both directions are equally likely, this happens by chance once in 32 times.
+/// If a scenario's result varies with the seed, at least this many seeds must show the same difference between two
+/// Kafka releases, and no seed may show the opposite difference. By chance alone, that happens once in 32 times.
 const MIN_DIFFERING_SEEDS: usize = 6;
 
 /// Returns the entries of the scenario file's further reading (`read`). Release-dependent rules named there are tried
@@ -133,8 +134,8 @@ fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
 /// Finds the release-dependent rules that give a scenario different results in two releases.
 fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
     let seeds = match is_stable(runs, earlier)? && is_stable(runs, later)? {
-        // If both results are stable across seeds, a few more seeds show whether swapping a release-dependent rule does
-        // more than shift the timing.
+        // Changing a release-dependent rule may alter the result merely by shifting the timing. If both releases give
+        // the same result with every seed, a few more seeds are enough to exclude that.
         true => (1..=CONFIRMING_SEEDS).collect(),
         false => match from_many_seeds(runs, earlier, later)? {
             Some(seeds) => seeds,
@@ -182,9 +183,9 @@ fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     Ok(true)
 }
 
-/// Compares two releases when the result of one varies with the seed. Returns some seeds that show the same difference
-/// as the first seed, or `None` if the difference is chance: too few seeds show it, or each release can end with the
-/// other's result.
+/// Compares two Kafka releases when the scenario's result in one of them varies with the seed. Returns some seeds that
+/// show the same difference as the first seed. Returns `None` if the difference is chance: too few seeds show it, or
+/// each release can end with the other's result.
 fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Option<Vec<u64>>, Spent> {
     let (mut seeds, mut earlier_may, mut later_may) = (Vec::new(), false, false);
     for more in 1..SAMPLED_SEEDS {
@@ -205,8 +206,9 @@ fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Resul
     Ok(is_there.then_some(seeds))
 }
 
-/// Returns the release-dependent rules whose value in the release `to` is enough, alone, to give the release `from` the
-/// result of `to`, also with the given seeds.
+/// Returns the release-dependent rules that each explain, alone, why two Kafka releases end differently. For such a
+/// rule, running the release `from` with the rule's value from the release `to` gives the result of `to`, also with the
+/// given seeds.
 fn rules_deciding_alone(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -230,8 +232,8 @@ fn rules_deciding_alone(
     Ok(Vec::new())
 }
 
-/// Returns whether the release `from`, with one rule value of the release `to`, ends with the result of `to` for all
-/// the given seeds. If not, that release-dependent rule only shifted the timing.
+/// Runs the Kafka release `from` with one release-dependent rule set as in the release `to`. Returns whether this gives
+/// the result of `to` for all the given seeds. If it does not, the rule only shifted the timing.
 fn decides_with_seeds(
     runs: &Runs<'_>,
     from: &Era,
@@ -274,7 +276,8 @@ fn collect_effective_rules(
     Ok(())
 }
 
-/// Returns the elements needed for `do_it` to return true. The others are removed one at a time, last first.
+/// Returns a minimal subset of the elements for which the predicate `do_it` returns true. Tries to remove each element
+/// in turn, starting with the last.
 fn smallest_subset<T: Clone, E>(
     mut all: Vec<T>,
     do_it: impl Fn(&[T]) -> Result<bool, E>,
@@ -351,8 +354,8 @@ pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
     needed
 }
 
-/// The number of events that may always be simulated to find out why another release ends differently, however short
-/// the printed run is. Simulating them takes a fraction of a second.
+/// The search for why another Kafka release ends differently may always simulate this many events, even if the printed
+/// run has fewer. That takes a fraction of a second.
 const MIN_SEARCH_EVENTS: u64 = 50_000;
 
 /// Returns the releases in the file's `verdicts` that are adjacent to this run's release and have a different result,
@@ -371,7 +374,8 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
         .position(|era| era.release == result.era.release)
         .expect("the release of the run is in the list of releases");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
-    // The number of runs that the same command makes to check the file's expected results.
+    // The number of runs that `trial run` makes anyway to check the file's expected results. The search for the cause
+    // of a difference may cost as much.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
     let runs = Runs::new(
         ready,

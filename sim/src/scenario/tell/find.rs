@@ -143,8 +143,8 @@ const STOP_WORDS: &str = " a after all am an and any are as at be been but by ca
     had happen happens has have how i if in into is it its kafka me message messages my no not of on one or our should so some that the their \
     them then there they this time to us use was we what when where which who why will with would you your ";
 
-/// The search weight of a word in a scenario's name, title or `read` list. The next three weights are for its lesson,
-/// settings and other text.
+/// The search weight of a word in a scenario's name, title or further reading (`read`). The next three constants are
+/// the weights for its `lesson` sentence, its settings and its other text.
 const TITLE: f64 = 3.0;
 const LESSON: f64 = 2.0;
 const SETTING: f64 = 1.5;
@@ -240,8 +240,8 @@ impl Story {
     }
 }
 
-/// Normalises an entry of a scenario's further reading (`read`) to an issue or to the original name of a
-/// release-dependent rule. Older files name a rule by its source file (`src/rules/truncation.rs`).
+/// Normalises an entry of a scenario's further reading (`read`). The result is a KIP or KAFKA number, or the original
+/// name of a release-dependent rule. Older files name a rule by its source file (`src/rules/truncation.rs`).
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
     file.map_or(original_name(read).to_owned(), |path| {

@@ -42,7 +42,7 @@ pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
 
 /// The suffix that marks the name of a scenario that overrides a release-dependent rule.
 pub(super) const OVERRIDDEN: &str = "*";
-const OVERRIDES: &str = "* overrides a rule of the release";
+const OVERRIDES: &str = "* the scenario overrides a release-dependent rule";
 
 /// Pairs each scenario with its outcome in each release, and returns the table rows in reading order.
 pub fn rows(
@@ -142,7 +142,7 @@ This page lists every built-in scenario: the lessons of [the course](course.md),
 A scenario has one row for each verdict, with the releases that end with that verdict.
 `2.0 – 2.7` is a range: the scenario was run in some of its releases, including the first and the last, and all had the
 same verdict. The scenario's file lists those releases. [Properties](properties.md) explains the violated properties.
-A scenario marked with \\* overrides a rule of the release.
+A scenario marked with \\* overrides a release-dependent rule.
 
 `trial eras scenarios` runs the scenarios and prints this table.
 ";

@@ -35,8 +35,12 @@ const CONDITION_OPTIONS: [(&str, &str, &str); 4] = [
         "The maximum time to wait. If the condition does not hold by then, the run fails.",
     ),
     ("when", "do", "The steps to execute."),
-    ("when", "within", "The maximum time to wait. After that, the condition is ignored."),
-    ("when", "after", "How long to wait once the condition holds."),
+    (
+        "when",
+        "within",
+        "The maximum time to wait for the condition. After that, the steps in `do` no longer run.",
+    ),
+    ("when", "after", "How long to delay the steps in `do` once the condition holds."),
 ];
 
 /// Descriptions of keys that have none in the schema.
@@ -60,7 +64,7 @@ const OF_TOPICS: [(&str, &str); 3] = [
 
 /// The keys that describe a consumer's application, with their defaults.
 const OF_APPLICATIONS: [(&str, &str); 9] = [
-    ("assign", "none; the partitions that a consumer without a group reads from the start of the story"),
+    ("assign", "none; the partitions that a consumer without a group reads from the start of the run"),
     ("from", "follows auto.offset.reset; or earliest, latest, an offset"),
     ("subscribe", "none; the topics that a consumer with a group.id subscribes to"),
     ("assignor", "follows partition.assignment.strategy; or a custom assignor"),

@@ -16,7 +16,8 @@ use kafka::era::Era;
 use kafka::rules::Rules;
 use serde_json::{Value, json};
 
-/// The label of a run with overridden settings that continued after an expectation of the file failed.
+/// The label for a run that did not meet an expectation of its scenario file, but continued because its settings were
+/// overridden.
 pub const ELSEWHERE: &str = "not as in the file";
 
 /// The maximum total width of the columns for release-dependent rules in the table that compares releases. The rest of
@@ -51,7 +52,8 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
 /// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
 const MOST_NAMED: usize = 6;
 
-/// Describes the anomalies that clients could observe, and why the result of the run may not count them as violations.
+/// Describes the anomalies that clients could observe, such as duplicates. Also says why they may not count as property
+/// violations.
 fn noticed_by_clients(result: &RunResult) -> Option<String> {
     let anomalies = anomalies(&result.world.checks);
     let told = anomalies.iter().map(|anomaly| {
@@ -89,8 +91,8 @@ fn render_story(
     let own = Rules::of(era.release).values();
     // The heading lists only the release-dependent rules whose values differ from the release's own values.
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
-    // These lines are printed in the heading, so the reader sees the cluster set-up before any question that the
-    // scenario asks.
+    // Print these lines in the heading, so that the user sees the cluster set-up before any question that the scenario
+    // asks (`ask`).
     let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
     tell(&StoryInput {
         title: &scenario.title,
@@ -150,7 +152,8 @@ fn losses(result: &RunResult) -> Option<String> {
     }
 }
 
-/// Returns the settings that allow the losses, or `None` if any loss is not allowed.
+/// Returns the settings, such as `acks=1`, under which Kafka allows the run's lost records. Returns `None` if any loss
+/// has no such cause.
 fn causes(result: &RunResult) -> Option<String> {
     let mut causes: Vec<Option<&str>> = result.audit.lost().map(|(_, declared)| declared).collect();
     causes.sort_unstable();
@@ -245,8 +248,10 @@ pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     let mut below = Vec::new();
     if !more.is_empty() {
         more.reverse();
-        below
-            .push(format!("These rules were also applied and differ between the eras: {}.", more.join(", ")));
+        below.push(format!(
+            "These release-dependent rules were also applied and differ between the releases: {}.",
+            more.join(", ")
+        ));
     }
     below.extend(deciding.iter().map(|(earlier, later, deciding)| {
         deciding.between_eras(ready, &results[*earlier].era, &results[*later].era)

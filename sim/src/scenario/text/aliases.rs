@@ -53,8 +53,8 @@ impl Scope {
         self.names(word).map_or(word, |(original, _)| original)
     }
 
-    /// Returns the JSON pointers to the parts of the scenario schema that list the keywords of this scope, the main
-    /// part first.
+    /// Returns the JSON pointers to the parts of the scenario schema that list this kind of keyword (top-level keys,
+    /// verbs, conditions or disk faults). The main part comes first.
     pub fn schema_pointers(self) -> &'static [&'static str] {
         match self {
             Scope::File => &[""],
@@ -65,8 +65,8 @@ impl Scope {
     }
 }
 
-/// Returns whether `word` is the alias of `original`, which is a release-dependent rule or a scenario keyword of any
-/// scope.
+/// Returns whether `word` is the alias of `original`, which is the name of a release-dependent rule or any keyword of
+/// scenario files.
 pub fn is_plain_name(word: &str, original: &str) -> bool {
     plain_name(original) == Some(word) || ALIASES.iter().any(|alias| alias.1 == original && alias.2 == word)
 }

@@ -43,7 +43,7 @@ pub(super) fn check(source: &Arc<Source>, text: &str, positions: &Positions) -> 
     match text.get(place.clone()).and_then(|number| number.trim_matches('"').parse().ok()) {
         Some(number) if number > CURRENT => Err(Problem::new(unknown(number))
             .at(source, place)
-            .help("a newer version of Trial is needed to run it")),
+            .help("a newer version of Trial is needed to run this file")),
         _ => Ok(()),
     }
 }
@@ -53,7 +53,8 @@ fn unknown(number: u64) -> String {
     format!("this file has format {number}, and Trial {version} reads formats 1 to {CURRENT}")
 }
 
-/// Calls `visit` on every step, including the steps of triggers, with the `may_miss` wrapper removed.
+/// Calls `visit` on every step of a scenario, including the steps nested in `when` steps. A step that is allowed to
+/// have no effect is passed without its `may_miss` wrapper.
 pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
     for step in steps {
         match step.bare_mut() {
@@ -113,8 +114,8 @@ fn has_number(parsed: &Parsed) -> bool {
     parsed.positions.exactly(&Path::default().key(KEY)).is_some()
 }
 
-/// Reads a scenario file without a format number as format 1 if only that format gives its expected results. Only a
-/// file that uses `drop` is run to find out.
+/// Detects the format of a scenario file that has no format number. If the file uses `drop`, it is run in formats 1 and
+/// 2. It is read as format 1 if only that format gives its expected results.
 pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if has_number(&parsed) {
         return parsed;
@@ -192,8 +193,8 @@ impl<'de> de::Deserialize<'de> for Scenario {
     }
 }
 
-/// The top-level entries of a scenario file, with aliases converted to original key names and without the format
-/// number. The number is not a field of [`Scenario`], so it is stored here.
+/// The top-level entries of a scenario file, with aliases converted to the original key names. The file's format number
+/// is taken out of the entries and stored here, because [`Scenario`] has no field for it.
 struct WithoutNumber<A> {
     map: A,
     number: Option<u64>,

@@ -13,7 +13,8 @@ use kafka::time::Micros;
 /// The maximum number of errors that are reported for one file.
 const MOST: usize = 10;
 
-/// Returns the first error, and the errors that `check` finds after each invalid step is removed in turn.
+/// Returns several errors of a scenario file at once. After each error, the invalid step is removed and `check` runs
+/// again to find the next one.
 pub fn all(
     mut scenario: Scenario,
     first: Found,
@@ -41,8 +42,8 @@ fn leave_out(scenario: &mut Scenario, path: &Path) -> bool {
     true
 }
 
-/// Returns the first parse error, and the errors that `read` finds after each invalid part is blanked out in turn.
-/// Blanking keeps the number of bytes and lines, so positions stay valid.
+/// Returns several parse errors of a scenario file at once. After each error, the invalid part is overwritten with a
+/// placeholder and `read` runs again. The placeholder has the same number of bytes and lines, so positions stay valid.
 pub fn in_grammar(
     text: &str,
     first: (Path, Problem),

@@ -32,7 +32,9 @@ pub struct Parsed {
 /// The first problem in the text.
 pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
     let text = spelling::without_comments(&source.text).map_err(|start| {
-        Problem::new("this comment is never closed").at(&source, start..start + 2).help("end it with `*/`")
+        Problem::new("this comment is never closed")
+            .at(&source, start..start + 2)
+            .help("end the comment with `*/`")
     })?;
     if text.trim().is_empty() {
         return Err(Problem::new(format!("{} is empty; expected a scenario", source.name))
@@ -144,7 +146,7 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         // A recording of a real cluster starts with one of these JSON keys.
         SerdeMessage::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
-                .help(format!("replay it with `trial compare {}`", source.name))
+                .help(format!("replay the recording with `trial compare {}`", source.name))
         }
         SerdeMessage::Unknown { what, given, expected } => {
             let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");

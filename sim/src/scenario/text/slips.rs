@@ -66,7 +66,7 @@ pub fn almost_json(
             (
                 here(odd.len_utf8()),
                 format!("there is an invisible character here: U+{:04X}", u32::from(odd)),
-                "replace it with a space".to_owned(),
+                "replace the invisible character with a space".to_owned(),
             )
         }
         Some(_) if said.starts_with("expected `,` or") && text[..at].ends_with('"') => (
@@ -76,7 +76,7 @@ pub fn almost_json(
         ),
         Some('"' | '{' | '[') if said.starts_with("expected `,` or") => (
             here(1),
-            "a comma is missing before this".to_owned(),
+            "a comma is missing before this entry".to_owned(),
             "JSON separates two entries with one comma".to_owned(),
         ),
         Some('=') if said == "expected `:`" => (

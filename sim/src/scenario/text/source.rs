@@ -62,7 +62,7 @@ impl Source {
         if metadata.len() > largest {
             let size = metadata.len();
             return Err(Problem::new(format!("{name} is too large for a {kind}: {size} bytes"))
-                .help(format!("the limit is {largest} bytes")));
+                .help(format!("the file size limit is {largest} bytes")));
         }
         let mut bytes = Vec::new();
         // A pipe or device reports no size, so the limit is also applied while reading.
@@ -71,7 +71,7 @@ impl Source {
             .map_err(|error| cannot_read(&name, &error))?;
         if bytes.len() as u64 > largest {
             return Err(Problem::new(format!("{name} is too large for a {kind}"))
-                .help(format!("the limit is {largest} bytes")));
+                .help(format!("the file size limit is {largest} bytes")));
         }
         if let Some(units) = utf_16(&bytes) {
             let odd = (bytes.len() % 2 == 1).then_some(Err(()));
@@ -184,8 +184,8 @@ pub enum Segment {
     Index(usize),
 }
 
-/// The path to a value in a file, or to the key of that value. It has the size of a pointer, because every validation
-/// error carries one.
+/// The JSON path to a value in a file, or to the key of that value. This type is only as large as a pointer, because
+/// every validation error contains a path.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Path(Arc<PathNode>);
 

@@ -26,7 +26,8 @@ use std::ops::Range;
 pub(super) fn without_comments(text: &str) -> Result<String, usize> {
     let given = text.as_bytes();
     let mut plain = given.to_vec();
-    // The last byte outside comments and white space, and the position of a comma that follows a value.
+    // `last` is the latest byte outside comments and white space. `comma` is the position of a comma after a value,
+    // which may turn out to be a trailing comma.
     let (mut last, mut comma) = (b'[', None);
     let mut at = 0;
     while at < given.len() {
@@ -76,8 +77,8 @@ struct Rewriter<'a> {
 }
 
 impl<'a> Rewriter<'a> {
-    /// Rewrites the alternative spellings in a JSON value and its children. `allowed` are the alternatives that the
-    /// schema has for the value.
+    /// Rewrites quoted numbers, quoted booleans and keywords in the wrong case, in a JSON value and its children.
+    /// `allowed` lists the forms that the schema accepts for the value.
     fn value(&mut self, spot: &ValueSpan, allowed: &[&'a Value]) {
         if let Some(spelling) = self.string_at(&spot.value).and_then(|given| strict_spelling(given, allowed))
         {
@@ -106,8 +107,8 @@ impl<'a> Rewriter<'a> {
     }
 }
 
-/// Returns the strict JSON for the string `given`, padded to the length of the quoted string. `None` if no rewrite is
-/// needed.
+/// Returns the strict JSON spelling of the string `given`, such as `3` for `"3"`. The result is padded to the length of
+/// the quoted string. Returns `None` if no rewrite is needed.
 fn strict_spelling(given: &str, allowed: &[&Value]) -> Option<String> {
     if let Some(word) =
         allowed.iter().flat_map(|form| keywords(form)).find(|word| word.eq_ignore_ascii_case(given))

@@ -165,7 +165,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
 
     fn visit_map<A: serde::de::MapAccess<'de>>(self, mut map: A) -> Result<V::Value, A::Error> {
         let Some(key) = map.next_key::<String>()? else {
-            return Err(A::Error::custom("the object is empty: expected one entry"));
+            return Err(A::Error::custom("the JSON object is empty: expected one entry"));
         };
         let key = self.1.original(&key).to_owned();
         let value = self.0.visit_enum(super::tagged::Entry { key, map: &mut map })?;

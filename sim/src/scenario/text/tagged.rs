@@ -17,15 +17,16 @@ use std::marker::PhantomData;
 pub trait Tagged: Sized {
     /// A sentence for error messages that says how a value is written.
     const WHAT: &'static str;
-    /// The part of a scenario file whose keyword aliases apply to this object's keys.
+    /// The kind of keyword that this object's keys are, such as verbs or conditions. It decides which aliases are
+    /// accepted for the keys.
     const SCOPE: Scope;
 
     /// Deserializes the enum from the entry that names its variant.
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error>;
 }
 
-/// Reads an enum from the one entry of an object that `other` does not consume. `other` is offered each key first,
-/// under its original name, and returns whether it read the value.
+/// Reads an enum from a JSON object in which one key names the variant. Each key is first passed, under its original
+/// name, to the callback `other`, which returns whether it read the value. The one remaining key is the variant.
 pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     map: &mut A,
     mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -48,8 +49,8 @@ pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     found.ok_or_else(|| A::Error::custom(format!("a key is missing: {}", T::WHAT)))
 }
 
-/// Returns a hint for a key that was written next to its verb instead of inside the argument. For other keys, returns
-/// `expected`.
+/// Returns a hint for the error message if `key` was written next to a step's verb but belongs inside the verb's
+/// argument. For other keys, returns `expected`.
 fn nesting<'a>(key: &str, expected: &'a str) -> &'a str {
     match key {
         "survives" => {

@@ -30,7 +30,8 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
-        // The order of keys has no meaning in a file, so `told` must name the release whose run is printed by default.
+        // The order of keys has no meaning in a scenario file. The release whose run is printed by default must
+        // therefore be named explicitly, in the key `told`.
         return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
     let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");

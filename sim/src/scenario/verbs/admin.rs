@@ -65,12 +65,12 @@ impl Verb<Many<Partition>> for verb::ElectUnclean {
         let look = run.look();
         let is_led =
             |Partition(of): &Partition| look.leader(*of).is_some_and(|leader| look.is_registered(leader));
-        of.0.iter().all(is_led).then(|| "a live leader already exists".to_owned())
+        of.0.iter().all(is_led).then(|| "every listed partition already has a live leader".to_owned())
     }
 
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (of, names) = all_of(of);
-        let text = format!("elect a leader of {names}, even if it is unclean");
+        let text = format!("elect a leader of {names}, allowing an unclean election");
         run.order(&text, Command::ElectUncleanLeaders(of), None, at)
     }
 }
@@ -187,7 +187,7 @@ impl Verb<SetBroker> for verb::SetBroker {
             is.map(|is| &**is) == value.as_ref().map(|Setting(value)| value.as_str())
         };
         (set.refused.is_none() && set.settings.0.iter().all(has))
-            .then(|| "these settings already have these values".to_owned())
+            .then(|| "the broker settings already have these values".to_owned())
     }
 
     fn act(set: &SetBroker, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -333,7 +333,7 @@ impl Verb<Workload> for verb::Workload {
         let size = workload.size.unwrap_or(SIZE);
         let (name, every) = (run.world.nodes.name(node), workload.every);
         run.heading(&format!(
-            "workload by {name}: {left} sends of {records} × {size} bytes, one every {every}"
+            "workload by {name}: {left} rounds of {records} × {size} bytes, one every {every}"
         ));
         let partitions: Vec<TopicPartition> = workload.to.0.iter().map(|partition| partition.0).collect();
         // With an explicit `count`, all records of the workload must be sent before the run ends.
@@ -363,14 +363,15 @@ impl Verb<Role> for verb::Resend {
 
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let (open, _) = run.sends.clone().again(run.who(whom)?, &run.world.checks.ledger);
-        open.is_empty().then(|| format!("{whom} has a result for every record that it has sent"))
+        open.is_empty()
+            .then(|| format!("every record that {whom} has sent is already acknowledged or failed"))
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.process_in(whom, &[Status::Up, Status::Paused], &at.argument)?;
         let (values, commands) = run.sends.again(node, &run.world.checks.ledger);
         let what = if values.is_empty() { "nothing".to_owned() } else { values.join(", ") };
-        run.heading(&format!("{called} resends the records that have no result: {what}"));
+        run.heading(&format!("{called} resends its records with no result yet: {what}"));
         commands.into_iter().for_each(|command| run.world.command(node, command));
         Ok(())
     }

@@ -233,7 +233,8 @@ impl Verb<DiskStep> for verb::Disk {
         matches!(disk.fault, Fault::Broken | Fault::Full | Fault::Unreadable(_) | Fault::Slow(2..))
     }
 
-    /// This step changes the state of the disk, so check that the earlier faults of this disk have had their effect.
+    /// This step changes the state of the disk. First check that the faults which earlier steps injected into this disk
+    /// have had an effect.
     fn ends(disk: &DiskStep, run: &Runner<'_>, earlier: &mut InVain) {
         let of = run.who(&disk.at);
         run.settle(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));

@@ -86,7 +86,8 @@ fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
     by.0.iter().filter_map(|name| run.world.nodes.find(name)).collect()
 }
 
-/// Returns `why` as the reason that a step has no effect, if `is_unchanged` is true for all of the clients.
+/// Returns `why` as the reason that a scenario step has no effect, if `is_unchanged` returns true for every client that
+/// the step names. Otherwise returns `None`.
 fn idle(
     run: &Runner<'_>,
     by: &Many<String>,
@@ -101,7 +102,7 @@ fn first(run: &Runner<'_>, by: &Many<String>) -> Option<NodeId> {
     run.world.nodes.find(by.0.first()?)
 }
 
-/// Joins the client names, and appends the singular or the plural form of a verb.
+/// Joins the client names, and appends a phrase: `one` if there is a single client, otherwise `several`.
 fn names_with_verb<'a>(by: &Many<String>, one: &'a str, several: &'a str) -> String {
     format!("{} {}", by.0.join(", "), if by.0.len() == 1 { one } else { several })
 }

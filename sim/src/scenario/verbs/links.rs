@@ -140,7 +140,8 @@ fn links(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, both: bool) -> Ve
     there.iter().copied().chain(back).collect()
 }
 
-/// Checks that earlier faults on these links have had an effect, because the links are about to change.
+/// Checks that the faults which earlier steps injected on these network links have had an effect. Called before a step
+/// changes the links.
 fn check_earlier_faults(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
     run.settle(earlier, |needs| match needs {
         Needs::Links(_, links) => links.iter().any(|link| changing.contains(link)),
@@ -298,7 +299,7 @@ impl Verb<SlowLink> for verb::SlowLink {
         let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
         let mut pairs = pairs(run, &link.from, &link.to).into_iter();
         let all = pairs.all(|(one, other)| is_so(one, other) && (link.one_way || is_so(other, one)));
-        all.then(|| "the link already has these parameters".to_owned())
+        all.then(|| "the network link already has these parameters".to_owned())
     }
 
     fn act(link: &SlowLink, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -243,7 +243,7 @@ impl Verb<String> for verb::Release {
         let known = names.message_rules.iter().map(String::as_str).chain(["all"]);
         let problem = Problem::new(format!("no `hold`, `delay` or `drop` step has the name `{name}`"));
         let problem = match names.message_rules.is_empty() {
-            true => problem.help("name the step with `as`, or release \"all\""),
+            true => problem.help("name such a step with `as`, or write {\"release\": \"all\"}"),
             false => problem.near_or_list(name, known),
         };
         Err((path.clone(), problem))

@@ -103,7 +103,7 @@ pub(in crate::scenario) trait Verb<Argument> {
         true
     }
 
-    /// Checks that the earlier steps which this step ends or undoes have had an effect.
+    /// Checks that the earlier steps which this step undoes have had an effect. For example, `heal` undoes `cut`.
     fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut InVain) {}
 
     /// Returns the reason why the step would change nothing at this point, or `None` if it would change something.
@@ -135,7 +135,7 @@ macro_rules! verbs {
             MayMiss(Box<Step>),
         }
 
-        /// One marker type per verb, for which `Verb` is implemented.
+        /// One empty type for each verb of scenario steps. Each type implements the `Verb` trait for its verb.
         mod verb {
             $($(#[$about])* pub struct $verb;)*
         }
@@ -288,7 +288,8 @@ verbs! {
     /// Starts steady traffic that continues during the following steps: a producer sends records `to` partitions or
     /// topics `every` interval, `count` times or `for` a duration.
     Workload(Workload) = "workload", Application;
-    /// A producer's application resends every record that has no result yet. Takes the producer name.
+    /// A producer's application resends every record that has been neither acknowledged nor reported as failed. Takes
+    /// the producer name.
     Resend(Role) = "resend", Application;
     /// Starts an exactly-once application that reads `from` a topic and writes `to` another. Offsets and output records
     /// are committed in one transaction. `by` maps each consumer to its producer.
@@ -405,7 +406,7 @@ verbs! {
     /// Asserts that one or more conditions hold at this point. If one does not, the run fails and is reported as "not
     /// reached".
     Expect(Many<Condition>) = "expect", Words;
-    /// Sets a trigger while the scenario continues. The steps in `do` run once, at the first event after which the
-    /// condition holds, or a duration `after` that event.
+    /// Waits for a condition in the background while the scenario continues. The steps in `do` run once, at the first
+    /// event after which the condition holds, or a duration `after` that event.
     When(When) = "when", Trigger;
 }

@@ -230,8 +230,8 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         if add.refused.is_some() {
             return Ok(());
         }
-        // The topic's existing partitions are counted a second time in the scenario's total. That overestimate only
-        // matters close to the limit on partitions.
+        // This counts the topic's existing partitions a second time in the scenario's total number of partitions. The
+        // overestimate matters only if that total is close to its limit.
         let factor = add.assignment.iter().flatten().map(Vec::len).max().unwrap_or(names.brokers.len());
         size.partitions(add.partitions.max(0) as u64, factor.min(3) as u64, &path.key("partitions"))
     }
@@ -421,7 +421,7 @@ impl Verb<Table<Vec<i32>>> for verb::Reassign {
             let assigned = run.world.nodes.control_plane().assigned(of);
             run.look().assigned(of) == target && assigned.iter().all(|one| target.contains(one))
         };
-        targets(table).all(is_there).then(|| "these replicas are already assigned".to_owned())
+        targets(table).all(is_there).then(|| "the partitions already have these replicas".to_owned())
     }
 
     fn act(table: &Table<Vec<i32>>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -124,7 +124,7 @@ fn has_no_session(whom: &Role, run: &Runner<'_>) -> Option<String> {
     let node = run.who(whom)?;
     let is_known = run.look().broker_id(node).is_some_and(|broker| run.look().is_registered(broker));
     let is_down = run.world.nodes.slot(node).status == Status::Down;
-    (is_down && !is_known).then(|| format!("{whom} has no session"))
+    (is_down && !is_known).then(|| format!("{whom} has no session to expire"))
 }
 
 impl Verb<Role> for verb::Fence {

@@ -16,7 +16,7 @@ use kafka::transaction::records::TransactionState;
 
 /// Checks that the release has `kafka-transactions.sh`.
 fn has_tool(cluster: &Cluster<'_>) -> Result<(), Problem> {
-    let instead = "the tool was added in 3.0 (KIP-664); the conditions `transaction` and `open_transactions` work \
+    let instead = "`kafka-transactions.sh` was added in 3.0 (KIP-664); the conditions `transaction` and `open_transactions` work \
          in every release";
     needs_api((ApiKey::ListTransactions, 0), cluster, "kafka-transactions.sh does not exist yet", instead)
 }

@@ -64,8 +64,9 @@ pub(in crate::scenario) fn transactional(names: &Names, name: &str, path: &Path)
         return Ok(());
     }
     let problem = Problem::new(format!("{name} has no `transactional.id`, so it cannot use transactions"));
-    let help =
-        format!("set one in `cluster`: {{\"clients\": {{\"{name}\": {{\"transactional.id\": \"a\"}}}}}}");
+    let help = format!(
+        "set a transactional id in `cluster`: {{\"clients\": {{\"{name}\": {{\"transactional.id\": \"a\"}}}}}}"
+    );
     Err((path.clone(), problem.help(help)))
 }
 
@@ -93,17 +94,19 @@ fn call_kind(step: &Step, name: &str) -> Option<CallKind> {
     by.0.iter().any(|one| one == name).then_some(call_kind)
 }
 
-/// Returns whether the producer can have made the call `wanted`, with no later call that ends it, when the step at
-/// `path` runs. Steps in triggers may run at any time.
+/// Returns whether the transactional producer's call `wanted` (such as `beginTransaction`) may be in effect when the
+/// step at `path` runs. That requires a step that makes the call, and no later step that ends it. Steps nested in
+/// `when` may run at any time.
 fn can_have_called(whole: &EffectContext<'_>, name: &str, wanted: CallKind, path: &Path) -> bool {
-    /// The path length of a top-level step: `steps` and an index.
+    /// The number of segments in the JSON path of a step that is not nested in another step: `steps` and an index.
     const AT_THE_TOP: usize = 2;
     let in_trigger = |path: &Path| path.segments().len() > AT_THE_TOP;
     let number = |path: &Path| match path.segments().get(AT_THE_TOP - 1) {
         Some(Segment::Index(number)) => *number,
         _ => 0,
     };
-    // The steps are in the order of the file, so none after this index can contain `path`.
+    // The steps are listed in file order. The search for the step that contains `path` can therefore stop at the last
+    // step with the same top-level index.
     let end = whole.steps.partition_point(|(_, of)| number(of) <= number(path));
     let is_here = |of: &Path| path.segments().starts_with(of.segments());
     let here =
@@ -153,7 +156,7 @@ fn all_initialized(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) ->
     let Some(name) = by.0.iter().find(|name| !can_have_called(whole, name, CallKind::Inits, path)) else {
         return Ok(());
     };
-    let problem = Problem::new(format!("{name} cannot begin a transaction before its `init`"));
+    let problem = Problem::new(format!("{name} cannot begin a transaction before its `init` step"));
     let help = format!(
         "add {{\"init\": \"{name}\"}} first, and wait for its result with the `call_result` condition"
     );

@@ -15,18 +15,21 @@ pub struct Runs<'a> {
     /// The validated scenario.
     pub ready: &'a ValidScenario,
     seed: u64,
-    /// The number of events in a typical run: the maximum of the known runs.
+    /// The expected number of events in one run of the scenario: the highest count among the runs that are already
+    /// known.
     usual: u64,
     /// The number of events that further runs may still simulate, or `None` if there is no limit.
     left: Cell<Option<u64>>,
     known: RefCell<Vec<(Era, u64, Option<Verdict>)>>,
 }
 
-/// The event limit of one run, as a multiple of the typical run plus a constant.
+/// A multiplier and a constant. One run may simulate the event count of a typical run times the multiplier, plus the
+/// constant.
 const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl<'a> Runs<'a> {
-    /// Creates the cache with the `known` results, which all used `seed`. `most` limits the events of all further runs.
+    /// Creates a cache of run results, filled with the `known` results, which all used `seed`. `most` limits the total
+    /// number of events that further runs may simulate.
     pub fn new(ready: &'a ValidScenario, seed: u64, most: Option<u64>, known: &[RunResult]) -> Runs<'a> {
         let usual = known.iter().map(|result| result.events).max().unwrap_or(0);
         let known = known.iter().filter(|result| result.unmet.is_none());
@@ -46,8 +49,8 @@ impl<'a> Runs<'a> {
         Ok(verdict)
     }
 
-    /// Returns the result of the scenario in the release `era` with some rule values of the release `other`. `taken`
-    /// lists the indexes of those release-dependent rules.
+    /// Returns the result of the scenario in the release `era`, with some release-dependent rules set as in the release
+    /// `other`. `taken` lists the indexes of those rules.
     pub fn with(&self, era: &Era, other: &Era, taken: &[usize], more: u64) -> Result<Option<Verdict>, Spent> {
         let (values, mut era) = (other.rules.values(), era.clone());
         for index in taken {

@@ -10,7 +10,8 @@ use serde_json::Value as Json;
 /// When a column is shown.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Visibility {
-    /// The column is shown whenever there is room. Used for the main effects on clients.
+    /// The column is shown whenever the table has room for it. Used for the statistics that matter most to clients,
+    /// such as lost records.
     Always,
     /// The column is shown if its value differs between rows.
     IfDifferent,
@@ -117,7 +118,7 @@ pub(super) const COLUMNS: [Column; 23] = [
     .means("records neither acknowledged nor failed when the run ended"),
     damage("longest wait", "longest_wait_us", |came| Some(came.figures.waited().0))
         .time()
-        .means("the time until a record was written or failed"),
+        .means("the longest time until a record was written or failed"),
     damage("longest no leader", "longest_leaderless_us", |came| Some(came.figures.leaderless().0))
         .time()
         .means("the longest continuous time that any partition had no leader"),
@@ -132,15 +133,15 @@ pub(super) const COLUMNS: [Column; 23] = [
     detail("written/s", "written_per_second", |came| Some(per_second(came.figures.committed(), came.lasted)))
         .rate()
         .gain()
-        .means("averaged over all steps of the scenario, including waits"),
+        .means("records written per second, averaged over the whole scenario, including waits"),
     detail("longest below min ISR", "longest_below_min_isr_us", |came| Some(came.figures.below_min_isr().0))
         .time()
-        .means("a partition had fewer in-sync replicas than min.insync.replicas"),
+        .means("the longest time that a partition had fewer in-sync replicas than min.insync.replicas"),
     detail("mean wait", "mean_wait_us", |came| came.figures.mean_wait.map(|wait| wait.0)).time(),
     detail("per batch", "records_per_batch", |came| records_per_batch(came.story.batches))
         .rate()
         .gain()
-        .means("records in a batch"),
+        .means("the mean number of records in a batch"),
     detail("bytes", "bytes_per_record", |came| {
         let records = came.story.batches.1;
         (came.story.bytes + records / 2).checked_div(records)
@@ -156,9 +157,9 @@ pub(super) const COLUMNS: [Column; 23] = [
     trouble("not read", "records_not_read", |came| Some(came.figures.not_read()))
         .means("records that were written but that no consumer received"),
     trouble("read again", "records_read_more_than_once", |came| Some(came.figures.read_again)),
-    trouble("longest no reader", "longest_unread_us", |came| Some(came.figures.unread().0))
+    trouble("longest unread", "longest_unread_us", |came| Some(came.figures.unread().0))
         .time()
-        .means("no consumer of the group was reading a partition"),
+        .means("the longest time that no consumer of a group was reading a partition"),
     trouble("poll threw", POLLS, |came| Some(came.figures.failed_polls.values().sum())),
 ];
 

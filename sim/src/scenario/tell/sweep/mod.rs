@@ -46,11 +46,13 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     let mut seen = BTreeSet::new();
     if let Some((name, _)) = axes.iter().find(|(name, _)| !seen.insert(name)) {
         let problem = Problem::new(format!("`--set {name}` is given twice"));
-        return Err(problem.help(format!("list all its values in one option: --set {name}=1,2,3")));
+        return Err(problem.help(format!("list all values of the setting in one option: --set {name}=1,2,3")));
     }
     let runs = axes.iter().fold(1usize, |runs, (_, values)| runs.saturating_mul(values.len()));
     if runs > MOST_RUNS {
-        return Err(Problem::new(format!("the sweep has {runs} runs; expected at most {MOST_RUNS}")));
+        return Err(Problem::new(format!(
+            "the setting values give {runs} combinations to run; expected at most {MOST_RUNS}"
+        )));
     }
     let mut points = vec![Vec::new()];
     for (name, values) in axes {
@@ -209,8 +211,8 @@ pub fn text(rows: &[Row]) -> String {
     text + &left(missed)
 }
 
-/// Lists the expectations that runs did not meet. Each item has the settings, a suffix with the run count and seed, and
-/// the unmet conditions.
+/// Lists the expectations of the scenario file that runs did not meet. Each input item has three parts: the overridden
+/// settings, a text with the number of runs and a seed, and the unmet conditions.
 fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
     // Settings with the same unmet expectations are listed together.
     let mut left: Vec<(Vec<String>, String)> = Vec::new();
@@ -227,7 +229,7 @@ fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> S
     }
     let mut text = String::new();
     for (with, missed) in left {
-        let heading = format!("Not as in the file with {}:", with.join(", nor with "));
+        let heading = format!("The file's expectations were not met with {}:", with.join(", nor with "));
         text += &format!("\n{}\n{missed}", wrapped(&heading, PAGE).join("\n"));
     }
     text

@@ -6,7 +6,8 @@ use crate::trace::layout::{PAGE, page, table, wrapped};
 
 /// A line of the table.
 pub(super) struct Line {
-    /// The values of the settings. The strings are empty if the previous line already shows them.
+    /// The values of the settings for this line of the table. The strings are empty if the previous line already shows
+    /// the values.
     pub given: Vec<String>,
     /// For a line that summarises several runs, the statistic that it shows, such as `median`.
     pub label: Option<&'static str>,
@@ -32,7 +33,8 @@ struct Choice<'a> {
     same: Vec<usize>,
     /// The columns omitted for lack of room.
     left_out: Vec<usize>,
-    /// The common value of the `as expected` column, if that column was moved below the table for lack of room.
+    /// The value that all rows have in the `as expected` column. Set only if that column does not fit in the table, and
+    /// its value is printed below the table instead.
     all_expected: Option<String>,
 }
 
@@ -89,8 +91,9 @@ impl Choice<'_> {
         (0..last).map(|column| widest(column) + 2).sum::<usize>() + widest(last).min(VERDICT)
     }
 
-    /// Removes columns until the table fits: first empty columns, then details that are the same in every row, then
-    /// other details. The main effects on clients are removed last.
+    /// Removes columns until the table fits the page. Empty columns go first, then minor statistics that are the same
+    /// in every row, then other minor statistics. The statistics that matter most to clients, such as lost records, go
+    /// last.
     fn fit(&mut self) {
         while self.width() > page() {
             let last = |is: &dyn Fn(usize) -> bool| self.shown.iter().rposition(|column| is(*column));
@@ -138,13 +141,13 @@ impl Choice<'_> {
         let shown = self.shown.iter().map(|column| &COLUMNS[*column]).filter(explained);
         let mut means: Vec<String> =
             shown.map(|column| format!("{}: {}", column.head, column.means)).collect();
-        means.push(format!("{EXPECTED}: every `expect` of the file was true"));
+        means.push(format!("{EXPECTED}: every `expect` step of the scenario file succeeded"));
         notes.push(format!("Times are in ms. {}.", means.join("; ")));
         if !self.left_out.is_empty() {
             let mut left_out = self.left_out.clone();
             left_out.sort_unstable();
             notes.push(format!(
-                "Omitted for lack of room: {}. `--format json` includes them.",
+                "Columns omitted for lack of room: {}. `--format json` includes them.",
                 heads(&left_out)
             ));
         }

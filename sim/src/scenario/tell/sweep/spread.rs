@@ -100,7 +100,7 @@ impl Spread {
         let cells = |of: &dyn Fn(&Column, &Range) -> ValueWithSeed| {
             let cell = |(column, range): (&Column, &Option<Range>)| match range {
                 None => "-".to_owned(),
-                // If all seeds display the same value, no seed is printed.
+                // Print no example seed if the value, as displayed, is the same for all seeds.
                 Some(range) => match of(column, range) {
                     (value, Some(seed))
                         if column.text(Some(range.least)) != column.text(Some(range.most)) =>
@@ -185,8 +185,8 @@ impl Spread {
     }
 }
 
-/// Returns the settings and seed of a run worth inspecting: the worst run in the widest range of the first statistic
-/// that varies with the seed.
+/// Returns the settings and seed of a run that the user may want to inspect. Takes the first statistic that varies with
+/// the seed, and the settings with which it varies most. The seed is that of the worst run with those settings.
 pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     let furthest = |(place, column): (usize, &Column)| {
         let ranges = spreads.iter().filter_map(|spread| Some((spread, spread.range(place)?)));
