@@ -20,13 +20,15 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Creates the budget of machines that faults may damage. With `beyond`, every broker may be damaged.
+    /// Creates the limit on how many machines may lose data through faults in one run. If `beyond` is true, the machine
+    /// of every broker may lose data.
     pub fn new(shape: &Shape, beyond: bool) -> Budget {
         let most = if beyond { shape.brokers } else { shape.min_isr - 1 };
         Budget { most: most as usize, spent: BTreeSet::new() }
     }
 
-    /// Returns whether this broker may lose its page cache, and if so counts it as damaged.
+    /// Returns whether the limit on damaged machines allows this broker to lose its page cache. If so, counts the
+    /// broker's machine as damaged.
     pub fn may_damage(&mut self, broker: u32) -> bool {
         if self.spent.contains(&broker) {
             return true;
@@ -39,7 +41,7 @@ impl Budget {
     }
 }
 
-/// Returns the names of the machines that a random fault plan damages.
+/// Returns the names of the machines that lose their page cache or have their disk damaged in a generated scenario.
 pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
     let mut damaged = BTreeSet::new();
     collect_damaged(&scenario.steps, &mut damaged);

@@ -20,14 +20,16 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of rounds in a burst of faults. Each round has [`ACTS`] actions.
+/// The maximum number of rounds in a burst (a sequence of related faults on one partition). Each round has [`ACTS`]
+/// actions.
 const MOST_ROUNDS: u64 = 4;
 
 /// The number of actions in one round of a burst of faults: delayed messages, a write, a leader change and another
 /// write.
 const ACTS: u32 = 4;
 
-/// The number of action indexes reserved for each burst of faults. An action's index selects its random values.
+/// The maximum number of actions in a burst of faults. Each burst reserves this many action numbers, so that every
+/// action has its own random values.
 const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
 /// The point from which the start time of an action in a burst of faults is measured.
@@ -43,13 +45,14 @@ enum Anchor {
 struct BurstState {
     /// The point from which the start time of the next action is measured.
     anchor: Anchor,
-    /// The delay between the anchor and the next action.
+    /// The delay of the burst's next action, measured from the reference time or event (`anchor`).
     offset: Micros,
-    /// The minimum leader epoch of the partition if all actions so far have taken effect.
+    /// The lowest leader epoch that the partition can have once all faults generated so far have taken effect.
     epoch: i32,
-    /// The minimum controller epoch if all actions so far have taken effect.
+    /// The lowest controller epoch that the cluster can have once all faults generated so far have taken effect.
     controller_epoch: i32,
-    /// Faults still to be undone: the number of rounds left, the gap before undoing, and the steps that undo the fault.
+    /// The faults that are still active. Each entry has the number of rounds that the fault still lasts, the delay
+    /// before it is undone, and the steps that undo it.
     held: Vec<(u64, Micros, Vec<Step>)>,
     /// The last fault kind used to delay messages, and the last one used to change the leader.
     last: BTreeMap<&'static str, FaultKind>,
@@ -111,8 +114,8 @@ impl Bursts<'_> {
         burst.planned
     }
 
-    /// Undoes, one after the other, the faults of a burst that have lasted their number of rounds, or all of its faults
-    /// if `all` is set.
+    /// Adds the steps that undo the faults of a burst, one fault after the other. Only faults whose duration has
+    /// elapsed are undone, unless `all` is set.
     fn undo_faults(&self, burst: &mut BurstState, all: bool) {
         for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
             if rounds == 0 || all {
@@ -124,8 +127,8 @@ impl Bursts<'_> {
         }
     }
 
-    /// Adds a fault of the given [`Family`] (such as message delays or leader changes) to the burst, if the run has
-    /// such a fault kind enabled.
+    /// Adds a fault of the given [`Family`] (such as message delays or leader changes) to the burst of faults. Does
+    /// nothing if the run has no fault kind of that family enabled.
     fn fault(
         &self,
         burst: &mut BurstState,
@@ -173,7 +176,7 @@ impl Bursts<'_> {
         }
         burst.epoch += drawing.epochs;
         burst.controller_epoch += i32::from(kind == FaultKind::MoveController);
-        // The next action may wait for the effect of this fault.
+        // The next action in the burst of faults may wait until this fault has taken effect.
         let of = Partition(self.focus().0);
         let (epoch, controller) = (burst.epoch, burst.controller_epoch);
         let led = |epoch| Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
@@ -220,8 +223,8 @@ impl Bursts<'_> {
         Step::Produce(step)
     }
 
-    /// Schedules steps relative to the burst's current reference time or event ([`Anchor`]). Returns false if there are
-    /// no steps or no time is left for them.
+    /// Adds steps to a burst of faults, timed relative to the burst's reference time or event ([`Anchor`]). Returns
+    /// false if `steps` is empty, or if the period of fault injection has no time left for them.
     fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
         let anchored = self.anchored(&burst.anchor, burst.offset, steps);
         let any = !anchored.is_empty();
@@ -266,8 +269,8 @@ impl Bursts<'_> {
         (Anchor::Happens(Box::new(condition)), number as i32 + 1)
     }
 
-    /// Chooses the gap between two actions of a burst of faults: about as long as a message delay, a fetch, a timeout
-    /// or a session timeout.
+    /// Chooses the delay between two actions in a burst of faults. The delay is about as long as one of these: a
+    /// network latency, a fetch, a timeout or a session timeout.
     fn gap(&self, draw: Draw, place: usize) -> Micros {
         let session = self.shape.session.0 / 1000;
         let millis = match draw.up_to(place, 9) {
@@ -326,7 +329,7 @@ pub fn ends(step: &Step) -> bool {
     }
 }
 
-/// Returns whether a step undoes its fault. Only valid for steps scheduled after the first step of the fault.
+/// Returns whether a step undoes the fault that it belongs to. Do not call this for the step that starts the fault.
 fn undoes_fault(step: &Step) -> bool {
     match step {
         Step::When(_) => false,

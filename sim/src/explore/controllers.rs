@@ -110,7 +110,8 @@ impl ControllerFaultBuilder<'_> {
         if self.draw.one_in(place, 2) { Role::Controller } else { self.named(place + 1) }
     }
 
-    /// Chooses the duration of a fault: too short to notice, as long as an election, or long enough to affect brokers.
+    /// Chooses the duration of a controller fault. The fault is either too short to be noticed, about as long as a
+    /// quorum election, or long enough to affect brokers.
     fn lasts(&self, place: usize) -> Micros {
         let millis = match self.draw.up_to(place, 2) {
             0 => self.draw.between(place + 1, 20, 1_500),

@@ -1,5 +1,5 @@
-//! The coverage of a random search: which notes (reported events), decisions of release rules, fault kinds and
-//! partition state transitions occurred in its trials, and which never occurred.
+//! The coverage of a search with random scenarios: what occurred in its runs, and what never did. It counts the events
+//! that nodes report (notes), release-dependent behaviours (rules), fault kinds and partition state transitions.
 
 use super::profile::FaultKind;
 use super::trial::Question;
@@ -85,13 +85,14 @@ impl Moves {
     }
 }
 
-/// The number of trials in which each note (reported event), release rule, fault kind and partition state transition
-/// occurred.
+/// Coverage counts: in how many trials each kind of reported event, release-dependent behaviour, fault and partition
+/// state transition occurred.
 #[derive(Clone, Default, Debug)]
 pub struct Coverage {
     /// For each kind of note (an event that a node reports), the number of trials in which it occurred.
     pub notes: BTreeMap<&'static str, u64>,
-    /// For each decision of a release-dependent rule, the number of trials in which a node reported that decision.
+    /// For each release-dependent behaviour (a rule and its value), the number of trials in which a node reported that
+    /// behaviour.
     pub decided: BTreeMap<Decided, u64>,
     /// For each fault kind, the number of trials that injected it.
     pub faults: BTreeMap<FaultKind, u64>,

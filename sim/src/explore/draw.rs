@@ -22,17 +22,17 @@ pub enum Purpose {
     Assignment = 4,
     /// Random values for the clients and their settings.
     Clients = 5,
-    /// The records that producers send.
+    /// Random values for the records that producers send.
     Workload = 6,
-    /// The fault kinds enabled for the run.
+    /// Random values that choose the fault kinds enabled for the run.
     Kinds = 7,
-    /// The times around which faults are concentrated.
+    /// Random values that choose the times around which faults are concentrated.
     Moments = 8,
     /// Random values for one fault.
     Fault = 9,
-    /// The brokers that are running at the end of the run.
+    /// Random values that choose the brokers that are running at the end of the run.
     Core = 10,
-    /// The partition that the faults of a run target.
+    /// Random values that choose the partition that the faults of a run target.
     Focus = 11,
     /// Random values for the start of a burst of faults.
     Burst = 12,
@@ -48,7 +48,7 @@ pub enum Purpose {
     Metadata = 17,
     /// Random values for transactional producers and their steps.
     Transactions = 18,
-    /// An application that consumes, transforms and produces.
+    /// Random values for a consume-transform-produce application.
     Transforms = 19,
 }
 
@@ -56,12 +56,12 @@ pub enum Purpose {
 #[derive(Clone)]
 pub struct Draws(ChaCha8Rng);
 
-/// Separates the random number streams that generate scenarios from those that the simulation kernel uses with the same
-/// seed.
+/// A constant that keeps the random numbers for generating a scenario independent of those for running it. The
+/// generator and the simulation use the same seed.
 const DOMAIN: u64 = 0x70 << 56;
 
-/// The first random number stream for the optional additions to a generated scenario (`extras`). Its number is above
-/// every [`Purpose`].
+/// The number of the first random number stream that is reserved for optional scenario features (the `extras` module).
+/// It is higher than the stream number of every [`Purpose`], so the streams do not overlap.
 const EXTRAS: u16 = 0x1300;
 
 impl Draws {
@@ -75,7 +75,8 @@ impl Draws {
         self.stream(purpose as u16, ordinal)
     }
 
-    /// Returns the random values for part `ordinal` of the optional scenario addition with number `extra`.
+    /// Returns the random values for one optional feature of a generated scenario, such as a topic deletion. `extra` is
+    /// the number of the feature, and `ordinal` selects one of its sets of values.
     pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
         self.stream(EXTRAS + extra, ordinal)
     }
@@ -93,8 +94,8 @@ impl Draws {
 /// The number of random values in one [`Draw`].
 const WORDS: usize = 24;
 
-/// The random values for one item of a generated scenario, such as a fault. They are indexed by `place`: reading an
-/// index twice uses the same value.
+/// A fixed array of random values for one item of a generated scenario, such as a fault. The `place` argument of each
+/// method is an index into the array, so the same index always gives the same value.
 #[derive(Copy, Clone, Debug)]
 pub struct Draw([u64; WORDS]);
 

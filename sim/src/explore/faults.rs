@@ -48,7 +48,7 @@ pub fn kinds(draws: &Draws, profile: Profile) -> Vec<(FaultKind, u32)> {
         let kind = draw.weighed(1 + number as usize, &left);
         chosen.push((
             kind,
-            all.iter().find(|(known, _)| *known == kind).expect("the kind was chosen from this list").1,
+            all.iter().find(|(known, _)| *known == kind).expect("the fault kind was chosen from this list").1,
         ));
     }
     chosen
@@ -81,7 +81,7 @@ pub struct About {
 pub struct Drawing<'a> {
     pub(super) shape: &'a Shape,
     pub(super) draw: Draw,
-    /// The name of the `hold`, `delay` or `drop` step, by which it is released later.
+    /// The name of the step that holds back, delays or drops messages. A later step uses the name to end the fault.
     name: String,
     about: About,
     /// The number of leader epoch bumps that the fault causes if no other fault interferes.
@@ -214,7 +214,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Restarts all stopped brokers `after` the time at which one of the given brokers has stopped.
+    /// Adds a step that waits until one of the given brokers has stopped, waits for the duration `after`, and then
+    /// restarts all stopped brokers.
     fn restart_once_down(&mut self, these: &[u32], after: Micros) {
         let gone = |id: &u32| Condition::Not(Box::new(Condition::Alive(node(*id))));
         let condition = Condition::Any(these.iter().map(gone).collect());
@@ -223,7 +224,8 @@ impl Drawing<'_> {
         self.later(Micros(1000), Step::When(When { within, after, ..When::at_once(condition, steps) }));
     }
 
-    /// Releases the held messages `after` the time at which broker `id` has rejoined the ISR.
+    /// Adds a step that waits until broker `id` has rejoined the ISR, waits for the duration `after`, and then releases
+    /// the held messages.
     fn release_once_back(&mut self, of: TopicPartition, id: u32, armed: Micros, after: Micros) {
         let back = ReplicaIs { in_isr: Some(true), ..ReplicaIs::any(node(id), Partition(of)) };
         let back = Condition::All(vec![Condition::Alive(node(id)), Condition::Replica(back)]);
@@ -260,7 +262,8 @@ impl Drawing<'_> {
         self.later(after, Step::Release(name));
     }
 
-    /// Runs an operator command once the partition has a leader. The random fault plan does not wait for its result.
+    /// Adds an operator command that runs once the partition has a leader. The other steps of the scenario do not wait
+    /// for the result of the command.
     pub(super) fn operate(&mut self, after: Micros, of: TopicPartition, step: Step) {
         let condition = Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None });
         self.when(after, condition, step);
@@ -482,7 +485,8 @@ impl Drawing<'_> {
             }
             FaultKind::SlowDisk => {
                 let at = node(self.broker(4));
-                // The slowdown factor is small: with a factor of 1,000, a single broker startup would outlast the run.
+                // Slow the disk down only by a small factor. With a factor of 1,000, a single broker startup would
+                // outlast the run.
                 let factor = draw.of(6, &[3, 10, 50]);
                 self.now(Step::Disk(DiskStep { at: at.clone(), fault: Fault::Slow(factor) }));
                 self.later(self.lasts(7), Step::Disk(DiskStep { at, fault: Fault::Slow(1) }));
@@ -574,12 +578,13 @@ impl Drawing<'_> {
         }
         if target.len() > 1 && self.draw.one_in(13, 2) {
             // Remove one replica, preferably the target broker.
-            let last = *target.last().expect("the target has at least two replicas");
+            let last = *target.last().expect("the reassignment target has at least two replicas");
             let leaves = self.about.victim.filter(|victim| target.contains(victim)).unwrap_or(last);
             target.retain(|id| *id != leaves);
         }
         let late = self.draw.one_in(18, 2);
-        // Maybe reassign back later. If StopReplica is held, usually do so after that request has timed out.
+        // Sometimes reassign the partition back to its original replicas later. If the StopReplica request is held
+        // back, the second reassignment usually starts after that request has timed out.
         let mut back = self.draw.one_in(14, 2).then(|| self.lasts(15) + Micros(20_000));
         if let Some(request) = self.shape.request.filter(|_| late && self.draw.in_ten(23, 8)) {
             back = Some(request + Micros(self.draw.between(16, 100, 2_000) * 1000));

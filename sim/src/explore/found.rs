@@ -30,7 +30,7 @@ impl Found {
         let place = directory.display();
         let refused = |what: String| {
             Problem::new(what).help(
-                "failing plans are written there; choose a different directory with `--found DIRECTORY`",
+                "failing scenarios are written to that directory; choose a different directory with `--found DIRECTORY`",
             )
         };
         if directory.is_file() {
@@ -92,7 +92,7 @@ fn temporary_path(path: &Path) -> PathBuf {
 /// If the file cannot be written.
 pub fn write_whole(path: &Path, text: &str) -> Result<(), Problem> {
     let target = link_target(path);
-    // The link of an open file descriptor leads to no path if the file was deleted.
+    // A link to an open file descriptor (such as `/dev/stdout`) does not resolve to a path if the file was deleted.
     let is_replaceable = if path.exists() { target.is_file() } else { !target.is_symlink() };
     let written = if is_replaceable { replace(&target, text) } else { write_in_place(path, text) };
     written.map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))
@@ -113,7 +113,7 @@ fn replace(file: &Path, text: &str) -> Result<(), Error> {
 
 fn write_in_place(path: &Path, text: &str) -> Result<(), Error> {
     match File::options().write(true).open(path)?.write_all(text.as_bytes()) {
-        // As on standard output, the reader of a pipe may stop early.
+        // A broken pipe is not an error: the process that reads the pipe may exit early.
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         result => result,
     }
@@ -133,7 +133,8 @@ pub(crate) fn link_target(path: &Path) -> PathBuf {
     target
 }
 
-/// Returns whether a path leads to a pipe or a device, which has no content to protect and may block when read.
+/// Returns whether a path is a pipe or a device. Such a path has no content that could be overwritten, and reading it
+/// may block.
 pub(crate) fn is_stream(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
@@ -151,8 +152,8 @@ pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     format!("{}{}", failure.line, fails.unwrap_or_default())
 }
 
-/// Returns the executed random fault plan of a failing trial, with a title and `about` lines that give its origin and
-/// its failure.
+/// Returns the steps that a failing trial executed, as a scenario. Its title and description (`about`) say where it
+/// came from and how it fails.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;

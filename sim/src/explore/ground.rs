@@ -32,8 +32,8 @@ use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::path::Path;
 
-/// The user's cluster and settings on which random fault plans are based. By default there are none and everything is
-/// generated.
+/// The cluster and settings that the user gives as the basis for generated scenarios. By default the user gives
+/// neither, and both are generated randomly.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct BaseCluster {
     /// The user's cluster, from `--cluster`.
@@ -54,11 +54,12 @@ pub struct Own {
 /// The maximum number of partitions that receive the random workload. The other partitions stay idle.
 const BUSY: usize = 10;
 
-/// The number of random fault plans that are sampled to check that a user setting applies to some broker, client or
-/// topic.
+/// How many scenarios are generated to check that a setting given with `--set` applies to at least one broker, client
+/// or topic.
 const SAMPLED_PLANS: u64 = 32;
 
-/// Generated settings that define a consumer's role. They are kept when conflicting settings are removed.
+/// The consumer settings that the scenario generator always keeps, even when it removes other generated settings that
+/// conflict with the user's. They define the consumer's purpose in the scenario.
 const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
     "group.id",
     "group.instance.id",
@@ -67,18 +68,19 @@ const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
     "partition.assignment.strategy",
 ];
 
-/// The client timeout settings that must fit twice into the recovery time at the end of a generated scenario.
+/// The names of the client timeout settings. At the end of a generated scenario, the cluster gets at least twice the
+/// longest of these timeouts to recover.
 const WAITS: [(ConfigKind, &[&str]); 2] = [
     (ConfigKind::Producer, &["delivery.timeout.ms", "request.timeout.ms"]),
     (ConfigKind::Consumer, &["request.timeout.ms", "metadata.max.age.ms"]),
 ];
 
-/// The longest timeout of a generated client, in milliseconds. The recovery time at the end of every generated scenario
-/// covers this timeout.
+/// The longest client timeout that the scenario generator chooses, in milliseconds. Every generated scenario ends with
+/// enough recovery time for this timeout.
 const DRAWN_WAIT: u64 = 25_000;
 
-/// The maximum extra time for client timeouts at the end of a random fault plan. A trial is stopped after 15 simulated
-/// minutes.
+/// The upper limit for the wait that is appended to a generated scenario so that long client timeouts can expire. The
+/// limit is needed because a run is stopped after 15 simulated minutes.
 const MAX_FINAL_WAIT: Micros = Micros::from_millis(500_000);
 
 impl Own {
@@ -104,7 +106,7 @@ impl Own {
         let expected: Vec<String> = (0..names.len() as u32).map(broker).collect();
         if names != expected || names.len() < 2 {
             let problem =
-                Problem::new(format!("{file}: random plans need at least two brokers, numbered from 0"));
+                Problem::new(format!("{file}: random scenarios need at least two brokers, numbered from 0"));
             return Err(problem.help("for example, `\"brokers\": 3` creates broker-0, broker-1 and broker-2"));
         }
         if !own.cluster.topics.0.iter().any(|(name, spec)| accepts_random_records(name, spec)) {
@@ -149,7 +151,8 @@ impl Own {
         own
     }
 
-    /// Keeps the clients of the file, and adds generated clients of each kind that the file lacks.
+    /// Keeps the clients that the user's cluster file defines. If the file lacks a type of client, adds the randomly
+    /// generated clients of that type.
     fn clients(&self, drawn: Cluster, own: &mut Cluster, shape: &mut Shape) {
         let kind = |name: &str| ClientKind::of(name);
         let has_producers = own.clients.names().any(|name| kind(name) == Some(ClientKind::Producer));
@@ -186,7 +189,7 @@ impl Own {
             }
             own.clients.0.push((name, spec));
         }
-        // Create the internal topics up front if the generated cluster has a group or transactions.
+        // Create the internal topics in advance if the randomly generated cluster has a consumer group or transactions.
         for topic in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] {
             if let (Some(drawn), None) = (drawn.topics.get(topic), own.topics.get(topic)) {
                 let replicas = (0..shape.brokers.min(3) as i32).collect();
@@ -257,7 +260,7 @@ impl BaseCluster {
         if profile.has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
             notes.push(
                 "with min.insync.replicas=1 Kafka guarantees nothing after a power loss, so few of \
-                 these plans include one"
+                     the generated scenarios include a power loss"
                     .to_owned(),
             );
         }
@@ -291,7 +294,7 @@ impl BaseCluster {
                 }
             }
         }
-        left.try_build(draws, era, profile).expect("a plan without user settings is valid")
+        left.try_build(draws, era, profile).expect("a generated scenario without user settings is valid")
     }
 
     fn try_build(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
@@ -324,7 +327,8 @@ impl BaseCluster {
         Ok((built, shape))
     }
 
-    /// Removes generated client settings until they no longer conflict with the user's: timeouts first, then the rest.
+    /// Removes randomly generated client settings until none conflicts with the user's settings. Timeouts are removed
+    /// first, then other settings.
     fn remove_conflicting_settings(&self, mut built: Cluster, era: &Era) -> Result<Cluster, Problem> {
         let valid = |built: &Cluster| ValidScenario::of(bare(built.clone(), era), "the cluster");
         let is_given = |name: &str| {
@@ -355,7 +359,8 @@ impl BaseCluster {
         }
     }
 
-    /// Returns an extra final wait if a client has longer timeouts than generated clients have.
+    /// Returns a wait step to append to the scenario if the user configured a client timeout above [`DRAWN_WAIT`]. The
+    /// wait gives that timeout time to expire before the run ends.
     pub(super) fn rest(&self, built: &Cluster, era: &Era) -> Option<Step> {
         if self.is_drawn() {
             return None;
@@ -445,7 +450,8 @@ fn update_shape(built: &Cluster, era: &Era, shape: &mut Shape) {
     };
     let is_transactional = |spec: &ClientSpec| spec.settings.get("transactional.id").is_some();
     let transactional = producers.clone().filter(|(_, spec)| is_transactional(spec));
-    // The user's producers run transactions only if the profile generates transactions.
+    // The producers in the user's cluster file run transactions only if the selected fault profile includes
+    // transactions.
     if !shape.transactional.is_empty() {
         shape.transactional = transactional.map(|(name, _)| name.clone()).collect();
     }

@@ -30,8 +30,8 @@ pub const LIVENESS: [&str; 2] = ["group-converges", "consumer-progress"];
 /// The largest `max.poll.interval.ms` of a member.
 const LONGEST_POLL: u64 = 20_000;
 
-/// The extra time at the end of a random fault plan with a group: enough for dead members to time out, for the others
-/// to rejoin, and for the liveness properties to be checked.
+/// The additional recovery time at the end of a generated scenario that has a consumer group. It lets dead members time
+/// out and the other members rejoin before the liveness properties are checked.
 pub const PATIENCE: Micros = Micros::from_millis(2 * LONGEST_POLL as i64 + 60_000);
 
 /// The assignors, each with the first release that has it. A client of an earlier release rejects the assignor.
@@ -56,12 +56,16 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     let mut settings = Table::default();
     set(&mut settings, "cleanup.policy", "compact");
     let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-    cluster.topics.add(OFFSETS_TOPIC.to_owned(), spec).expect("no plan has a topic of this name");
+    cluster
+        .topics
+        .add(OFFSETS_TOPIC.to_owned(), spec)
+        .expect("no generated scenario already has a topic with this name");
     if default_of(ConfigKind::Broker, era, "group.initial.rebalance.delay.ms").is_some() {
         set(&mut cluster.settings, "group.initial.rebalance.delay.ms", draw.of(7, &[0, 500, 3_000]));
     }
     if draw.one_in(14, 3) {
-        // A small buffer makes a new coordinator load in several reads, as it does with a long log by default.
+        // With a small `offsets.load.buffer.size`, a new coordinator needs several reads to load its log. This imitates
+        // loading a long log with the default buffer size.
         set(&mut cluster.settings, "offsets.load.buffer.size", 500);
     }
 
@@ -203,7 +207,8 @@ impl Drawing<'_> {
     }
 }
 
-/// How long the end of a random fault plan waits for members to rejoin before it produces the last records.
+/// How long a generated scenario waits at its end for the group members to rejoin, before it produces the final
+/// records.
 const JOINED: Span = Span(Micros(30_000_000));
 
 /// Returns the steps that make all members run and process quickly again. Each partition then gets one more record,

@@ -40,7 +40,7 @@ pub struct Line {
     pub plan: u64,
 }
 
-/// The keys that a replay line may contain.
+/// The keys that the `KEY=VALUE` arguments of `trial replay` may have.
 const KEYS: [&str; 10] =
     ["era", "profile", "seed", "rule", "property", "cluster", "set", "version", "plan", "fails"];
 
@@ -59,14 +59,14 @@ impl fmt::Display for Line {
     }
 }
 
-/// Formats the `cluster=` and `set=` words of a replay line, each preceded by a space.
+/// Formats the `cluster=` and `set=` arguments of a `trial replay` command line, each preceded by a space.
 pub(super) fn given(cluster: Option<&str>, set: &[Given]) -> String {
     let cluster = cluster.map(|file| format!(" cluster={}", escape_word(file)));
     let set = set.iter().map(|(name, value)| format!(" set={name}={}", escape_word(value)));
     cluster.into_iter().chain(set).collect()
 }
 
-/// Escapes spaces and `%`, so that the text is a single word of a replay line.
+/// Escapes spaces and `%`, so that the text is a single argument in a `trial replay` command line.
 fn escape_word(text: &str) -> String {
     text.replace('%', "%25").replace(' ', "%20")
 }
@@ -75,7 +75,7 @@ fn unescape_word(word: &str) -> String {
     word.replace("%20", " ").replace("%25", "%")
 }
 
-/// A parsed replay line. The version and the plan hash are optional.
+/// The parsed `KEY=VALUE` arguments of a `trial replay` command line. The version and the scenario hash are optional.
 #[derive(Clone, Debug)]
 pub struct Asked {
     /// The parameters of the search.
@@ -88,7 +88,7 @@ pub struct Asked {
     pub plan: Option<u64>,
 }
 
-/// Returns whether the arguments are a replay line rather than a file name.
+/// Returns whether the arguments of `trial replay` are `KEY=VALUE` pairs rather than a file name.
 pub fn is_line(words: &[String]) -> bool {
     match words {
         [word] => !is_file(word),
@@ -96,13 +96,14 @@ pub fn is_line(words: &[String]) -> bool {
     }
 }
 
-/// Returns whether an argument is a file name: the file exists, ends in `.json`, or the argument has no `=`.
+/// Returns whether an argument is a file name. It is one if such a file exists, if it ends in `.json`, or if it has no
+/// `=`.
 fn is_file(word: &str) -> bool {
     !word.contains('=') || word.ends_with(".json") || Path::new(word).is_file()
 }
 
-/// Parses a replay line. A leading `trial replay` and a trailing `#` comment are ignored. The whole line may be one
-/// quoted argument.
+/// Parses a `trial replay era=… seed=…` command line. A leading `trial replay` and a trailing `#` comment are ignored.
+/// The whole line may be one quoted argument.
 ///
 /// # Errors
 /// If a word is invalid. The error names the first such word and what was expected.
@@ -113,7 +114,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     if words.len() > 1 && words.iter().all(|word| is_file(word)) {
         let all: Vec<&str> = words.iter().map(String::as_str).collect();
         return Err(Problem::new(format!(
-            "expected one file or a replay line, but got {} arguments: {}",
+            "expected one file or a `trial replay era=…` line, but got {} arguments: {}",
             words.len(),
             list(&all)
         ))
@@ -123,7 +124,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     let words = words.take_while(|word| !word.starts_with('#'));
     for word in words.filter(|word| !matches!(*word, "trial" | "replay" | "shrink" | "why")) {
         let Some((key, value)) = word.split_once('=') else {
-            return Err(Problem::new(format!("`{word}` does not belong in a replay line"))
+            return Err(Problem::new(format!("`{word}` does not belong in a `trial replay era=…` line"))
                 .help(format!("expected KEY=VALUE, with one of {}", list(&KEYS))));
         };
         let is_twice = match key {
@@ -153,17 +154,16 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 false
             }
             _ => {
-                return Err(
-                    Problem::new(format!("unknown key `{key}` in the replay line")).near_or_list(key, KEYS)
-                );
+                return Err(Problem::new(format!("unknown key `{key}` in the `trial replay` line"))
+                    .near_or_list(key, KEYS));
             }
         };
         if is_twice {
-            return Err(Problem::new(format!("`{key}` appears twice in the replay line")));
+            return Err(Problem::new(format!("`{key}` appears twice in the `trial replay` line")));
         }
     }
     let missing = |key: &str| {
-        Problem::new(format!("`{key}` is missing from the replay line"))
+        Problem::new(format!("`{key}` is missing from the `trial replay` line"))
             .help("for example: trial replay era=2.8.0 profile=elections seed=4711")
     };
     let mut era = era.ok_or_else(|| missing("era"))?;
@@ -178,14 +178,15 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 }
 
 impl Asked {
-    /// Returns the search parameters for this replay line. Timer start offsets (`phases`) are fixed instead of random
-    /// if the line's plan hash belongs to a scenario that was generated that way.
+    /// Returns the search parameters for this `trial replay` line. Periodic timers normally start at random offsets,
+    /// but older versions of Trial used fixed offsets. Fixed offsets are selected if the line's scenario hash (`plan=`)
+    /// shows that it was generated with them.
     pub fn question_of_its_time(&self) -> Question {
         Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
 
-    /// Returns the generated scenario of this replay line, ready to run. If the line has a plan hash, the scenario is
-    /// the one with that hash from any version of the generator. Otherwise the newest generator is used.
+    /// Generates the scenario of this `trial replay` line, ready to run. If the line has a scenario hash (`plan=`),
+    /// uses the version of the generator that produces that hash. Otherwise uses the newest version.
     pub fn plan_of_its_time(&self) -> (Drawn, ValidScenario) {
         let named = self.plan.and_then(|wanted| {
             let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
@@ -197,7 +198,7 @@ impl Asked {
         named.unwrap_or_else(|| self.question.plan(self.seed))
     }
 
-    /// Checks that the hash of the generated plan matches the plan hash in the replay line.
+    /// Checks that the hash of the generated scenario matches the `plan=` hash in the `trial replay` line.
     ///
     /// # Errors
     /// If the hashes differ.
@@ -206,14 +207,14 @@ impl Asked {
             Some(wanted) if wanted != drawn => {
                 let own = env!("CARGO_PKG_VERSION");
                 let problem = Problem::new(format!(
-                    "the plan does not match: the replay line has hash {wanted:016x}, but seed {} \
-                         generates {drawn:016x}",
+                    "the plan does not match: the `trial replay` line has hash {wanted:016x}, but \
+                         seed {} generates {drawn:016x}",
                     self.seed
                 ));
                 Err(match &self.version {
                     Some(version) if version != own => problem.help(format!(
                         "the line was printed by version {version}, and this is {own}; different \
-                             versions may generate different plans"
+                             versions of Trial may generate different scenarios"
                     )),
                     _ => problem.help("check that the whole line was copied, and that this build printed it"),
                 }
@@ -224,8 +225,8 @@ impl Asked {
     }
 }
 
-/// Returns the property that a replay line names with `fails=`. The trial violated that property when the line was
-/// printed.
+/// Returns the property in the `fails=` argument of a `trial replay` line. The run violated that property when the line
+/// was printed.
 pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
     let words = words.iter().flat_map(|word| word.split_whitespace());
     words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))

@@ -162,8 +162,8 @@ pub(super) fn draw_as(
     let settles_at = steps.len();
     let mut last = settle::settle(&draws, &shape, &steps);
     let mut in_force = settle::liveness(&shape);
-    // Insert the cleanup steps of the optional additions before the final wait for the cluster to recover. Clients have
-    // been restarted by then.
+    // Insert the cleanup steps of the optional scenario features just before the last step, which waits for the cluster
+    // to recover. The clients have already been restarted at that point.
     last.splice(last.len() - 1..last.len() - 1, settle_extras);
     if has_controller_faults {
         last.splice(0..0, controllers::settle(&cluster, &shape));
@@ -215,7 +215,8 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     steps
 }
 
-/// Returns the hash of a random fault plan's text. `may_miss` is excluded, because it is set in every plan.
+/// Returns the hash of a generated scenario's text. The field `may_miss` is excluded, because every generated scenario
+/// sets it.
 pub fn hash(plan: &Scenario) -> u64 {
     let plan = Scenario { may_miss: false, ..plan.clone() };
     xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())

@@ -6,7 +6,7 @@ use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use std::fmt;
 
-/// A fault profile: the area of Kafka that a search concentrates on.
+/// A fault profile: a set of fault kinds that concentrates a random search on one area of Kafka.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum Profile {
     /// Leaders and controllers change: sessions expire, processes are killed or paused, and controller requests and
@@ -16,7 +16,7 @@ pub enum Profile {
     Durability,
     /// Network links are partitioned in one or both directions, slowed down or delayed.
     Network,
-    /// The faults of `elections`, `durability` and `network` together.
+    /// A fault profile that combines the faults of the profiles `elections`, `durability` and `network`.
     #[default]
     Everything,
     /// A consumer group: members join, leave and process slowly, and their coordinator moves.
@@ -230,7 +230,7 @@ impl Profile {
             Profile::Elections => "brokers are killed, sessions expire, controller requests are delayed",
             Profile::Durability => "machines lose power, disks fail",
             Profile::Network => "network links are partitioned, slowed down or reset",
-            Profile::Everything => "elections, durability and network together",
+            Profile::Everything => "the faults of elections, durability and network together",
             Profile::Groups => {
                 "group members are killed, are slow, leave and rejoin; their coordinator moves"
             }
@@ -282,8 +282,8 @@ impl Profile {
         self.kinds().iter().any(|(kind, _)| *kind == FaultKind::PowerOff)
     }
 
-    /// Returns `Some(n)` if, in one run out of n, more machines may lose their page cache than Kafka guarantees to
-    /// survive. Records that are lost this way are reported as allowed (declared) losses, not as failures.
+    /// Returns `Some(n)` if one run in n may inject more power failures than Kafka's durability guarantee covers.
+    /// Records that are lost in such a run are reported as allowed losses, not as failures.
     pub fn beyond_the_contract(self) -> Option<u64> {
         match self {
             Profile::Durability => Some(5),
@@ -369,7 +369,12 @@ impl FaultKind {
 
     /// The stable name of this fault kind, used in coverage reports.
     pub fn name(self) -> &'static str {
-        TABLE.iter().chain(OF_CONTROLLERS).find(|row| row.0 == self).expect("every kind has a row").1
+        TABLE
+            .iter()
+            .chain(OF_CONTROLLERS)
+            .find(|row| row.0 == self)
+            .expect("every fault kind has a row in the table of weights")
+            .1
     }
 }
 

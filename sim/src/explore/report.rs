@@ -26,7 +26,8 @@ pub fn head(question: &Question, seed: u64, remark: &str) -> String {
     text
 }
 
-/// Formats the replay line of a failing trial, with its cause or its violated properties as a comment.
+/// Formats the `trial replay` command line that reproduces a failing trial, with its cause or its violated properties
+/// as a comment.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
     let line = replay_line(outcome, failure);

@@ -9,25 +9,26 @@ use crate::world::World;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The default seed of the first trial. Seed 0 is not used, because it disables jitter.
+/// The default seed of the first trial. Seed 0 is not used, because it disables network jitter.
 pub const FIRST_SEED: u64 = 1;
 
-/// Counts the trials that failed in one way.
+/// The number of trials that have one kind of failure, and the lowest seed among them.
 #[derive(Clone, Debug)]
 pub struct Kind {
-    /// The number of trials that failed this way.
+    /// The number of trials that have this kind of failure.
     pub trials: u64,
-    /// The lowest seed that failed this way.
+    /// The lowest seed whose trial has this kind of failure.
     pub first: u64,
 }
 
 /// A kind of failure: the names of the violated properties, and the causes.
 pub type Way = (Vec<&'static str>, Vec<Cause>);
 
-/// The shortest random fault plan among the trials that fail in one way. The lowest seed wins a tie.
+/// The shortest generated scenario among the trials that have one kind of failure. If several are equally short, the
+/// one with the lowest seed is kept.
 #[derive(Clone, Debug)]
 pub struct Shortest {
-    /// The number of trials that failed this way.
+    /// The number of trials that have this kind of failure.
     pub trials: u64,
     /// The number of steps in the random fault plan, including those nested in `when` steps.
     pub steps: u64,
@@ -50,7 +51,8 @@ pub struct Summary {
     pub hash: u64,
     /// Failures per property. A trial that violates several properties counts for each.
     pub properties: BTreeMap<&'static str, Kind>,
-    /// Failures per list of violated properties, in the order of their first violation.
+    /// The failing trials, grouped by the list of properties that they violate. Each list is in the order in which the
+    /// properties were first violated.
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
     /// The shortest random fault plan of each kind of failure.
     pub shortest: BTreeMap<Way, Shortest>,
@@ -61,7 +63,8 @@ pub struct Summary {
     pub records: (u64, u64),
     /// The number of trials in which applications tried to send records but none was written.
     pub silent: u64,
-    /// The number of trials in which a partition had a valid reason not to have recovered by the end.
+    /// The number of trials in which a partition could not recover by the end for a valid reason, such as its whole ISR
+    /// being down.
     pub excused: u64,
     /// How often KRaft controllers went down, and the number of quorum elections.
     pub quorum: (u64, u64),
@@ -69,15 +72,15 @@ pub struct Summary {
     pub transactions: Count,
     /// Failures per cause. A trial with several causes counts for each.
     pub causes: BTreeMap<Cause, Kind>,
-    /// The number of failing trials for which a cause was searched.
+    /// The number of failing trials for which the search for a cause was run.
     pub attributed: u64,
     /// The number of failing trials whose cause is unknown.
     pub unattributed: u64,
-    /// The number of failing trials whose scenario fails this way with no other seed, so that the reported cause is
-    /// based on a single run.
+    /// The number of failing trials whose failure did not recur with any other seed. The cause reported for such a
+    /// trial is based on a single run.
     pub alone: u64,
-    /// The coverage of the trials: the reported events, release rules, faults and partition state transitions that
-    /// occurred.
+    /// The coverage of the trials: which reported events, release-dependent behaviours, faults and partition state
+    /// transitions occurred.
     pub coverage: Coverage,
 }
 
@@ -119,8 +122,8 @@ impl Summary {
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
         }
-        // List a failure that is only partly explained as having no causes, so that it is not grouped with fully
-        // explained failures.
+        // If only some failures of the trial have a known cause, list the trial without causes. This keeps it apart
+        // from trials whose failures are all explained.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
         let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
         one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);
@@ -210,10 +213,10 @@ pub fn twice(question: &Question, seed: u64) -> Result<Outcome, Mismatch> {
                     .get(index)
                     .map_or("no such event".to_owned(), |(at, hash)| format!("{hash:016x} at {at} us"))
             };
-            format!("event {} differs: {} and {}", index + 1, of(&first), of(&second))
+            format!("event {} differs between the two runs: {} and {}", index + 1, of(&first), of(&second))
         }
         None => format!(
-            "hashes {:016x} and {:016x}, {} and {} events; two further runs were identical",
+            "the two runs have hashes {:016x} and {:016x}, and {} and {} events; two further runs were identical",
             one.hash, other.hash, one.events, other.events
         ),
     };

@@ -203,8 +203,8 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
         assignment.push(order[..factor as usize].to_vec());
     }
     let mut settings = Table::default();
-    // With `min.insync.replicas=1` Kafka guarantees nothing after a power loss, so none is injected. Profiles with
-    // power loss therefore choose this value less often.
+    // With `min.insync.replicas=1` Kafka guarantees nothing after a power loss, so no power loss is injected in such
+    // runs. Fault profiles that test power loss therefore choose this value less often.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
     let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
     if min_isr > 1 {

@@ -34,8 +34,8 @@ pub const LIVENESS: [&str; 1] = ["stable-offset-arrives"];
 /// The largest `transaction.timeout.ms` of a producer.
 const LONGEST: u64 = 20_000;
 
-/// The extra time at the end of a random fault plan: enough for the last transaction to time out and its markers to be
-/// resent.
+/// The additional recovery time at the end of a generated scenario that has transactions. It lets an open transaction
+/// time out and its markers be resent.
 pub const PATIENCE: Micros = Micros::from_millis(LONGEST as i64 + 45_000);
 
 /// The group whose offsets are committed with transactions.
@@ -65,7 +65,8 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     add_clients(draws, era, ids, cluster, shape);
 }
 
-/// Adds a transactional producer to some random fault plans of other profiles. Returns whether it added one.
+/// Adds a transactional producer to some generated scenarios whose fault profile is not `transactions`. Returns whether
+/// it added one.
 pub(super) fn mix_in(
     draws: &Draws,
     era: &Era,
@@ -77,7 +78,7 @@ pub(super) fn mix_in(
         && has_transactions(era)
         && draws.about(Purpose::Transactions, 0).one_in(11, 8);
     if is_one {
-        // Use three replicas, because machines may lose data in these profiles.
+        // Give the internal topics three replicas, because the faults in these scenarios can make machines lose data.
         add_coordinators(draws, 3, cluster, shape);
         add_clients(draws, era, [Some("a")].into_iter(), cluster, shape);
     }
@@ -98,7 +99,10 @@ fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &
             set(&mut settings, "min.insync.replicas", 2);
         }
         let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-        cluster.topics.add(topic.to_owned(), spec).expect("no plan has a topic of this name");
+        cluster
+            .topics
+            .add(topic.to_owned(), spec)
+            .expect("no generated scenario already has a topic with this name");
     }
     let interval = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
     set(&mut cluster.settings, interval, draw.of(8, &[1_000, 3_000]));
@@ -136,7 +140,7 @@ fn add_clients(
         cluster.clients.add(name, spec).expect("producer names are unique");
     }
     let first = cluster.clients.0.iter_mut().find(|(name, _)| name == "consumer-1");
-    let (_, committed) = first.expect("every plan has consumer-1");
+    let (_, committed) = first.expect("every generated scenario has consumer-1");
     let all = committed.clone();
     set(&mut committed.settings, "isolation.level", "read_committed");
     cluster.clients.add("consumer-3".to_owned(), all).expect("consumer-3 is added only once");
@@ -206,7 +210,8 @@ fn produce(by: &str, partition: TopicPartition, values: Vec<String>) -> Produce 
     }
 }
 
-/// The APIs used by transactions, each with its weight for being delayed or dropped.
+/// The APIs that transactions use. Each has a weight that says how often its requests are chosen to be delayed or
+/// dropped.
 const TRANSACTION_APIS: [(&str, u32); 7] = [
     ("Produce", 5),
     ("WriteTxnMarkers", 5),
@@ -241,7 +246,8 @@ impl Drawing<'_> {
             FaultKind::LateInTransaction => {
                 let messages =
                     self.messages(Some(draw.weighed(4, &TRANSACTION_APIS)), None, None, draw.one_in(5, 3));
-                let name = messages.name.clone().expect("`messages` always sets a name");
+                let name =
+                    messages.name.clone().expect("the message filter from `messages` always has a name");
                 let count = draw.weighed(6, &[(Some(1), 4), (Some(2), 3), (None, 1)]);
                 let messages = Messages { count, ..messages };
                 match draw.up_to(7, 4) {

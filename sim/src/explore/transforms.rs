@@ -56,7 +56,10 @@ pub(super) fn add(
     let mut settings = Table::default();
     set(&mut settings, "unclean.leader.election.enable", false);
     let input = TopicSpec { assignment: Some(vec![replicas.clone(); 2]), settings, ..TopicSpec::default() };
-    cluster.topics.add(INPUT.to_owned(), input).expect("no plan has a topic of this name");
+    cluster
+        .topics
+        .add(INPUT.to_owned(), input)
+        .expect("no generated scenario already has a topic with this name");
     set(&mut cluster.settings, "group.initial.rebalance.delay.ms", 0);
     for instance in INSTANCES {
         add_clients(instance, draw.of(1, &[10_000, 20_000]), era, cluster);
@@ -107,7 +110,10 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
     }
     for (name, settings) in [(consumer, reads), (producer, writes)] {
         let spec = ClientSpec { settings, ..ClientSpec::default() };
-        cluster.clients.add(name.to_owned(), spec).expect("no plan already has a client with this name");
+        cluster
+            .clients
+            .add(name.to_owned(), spec)
+            .expect("no generated scenario already has a client with this name");
     }
 }
 

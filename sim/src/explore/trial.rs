@@ -30,8 +30,9 @@ use kafka::era::Era;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// The larger event limit for a second attempt. A trial that reaches its event limit may just be busy, so it is rerun
-/// with this limit before it counts as never ending. The second run determines its outcome.
+/// The higher limit on simulation events for the second attempt at a run. A run that reaches the normal limit may just
+/// be busy, so it is repeated with this limit before it is reported as never ending. The second attempt determines the
+/// outcome.
 const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
 /// The parameters of a search: what random fault plans are generated from, and which properties are checked.
@@ -47,8 +48,8 @@ pub struct Question {
     pub properties: Vec<String>,
     /// The user's cluster and settings, if any.
     pub ground: BaseCluster,
-    /// Whether the seed also shifts the start offsets of periodic timers. `trial replay` lines printed by older
-    /// versions refer to scenarios with fixed offsets.
+    /// Whether periodic timers start at random offsets that depend on the seed, or at fixed offsets. Fixed offsets are
+    /// needed to reproduce `trial replay` lines that older versions of Trial printed.
     pub phases: Phases,
 }
 
@@ -67,14 +68,14 @@ pub struct Outcome {
     pub declared: BTreeMap<&'static str, u64>,
     /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
-    /// The valid reasons why partitions had not recovered by the end.
+    /// The valid reasons why partitions had not recovered by the end of the run, such as the whole ISR being down.
     pub excuses: Vec<Excuse>,
     /// How often KRaft controllers went down, and the number of quorum elections. Both are zero with ZooKeeper.
     pub quorum: (u64, u64),
     /// The numbers of started, committed and aborted transactions in the trial.
     pub transactions: Count,
-    /// The coverage of the trial: the reported events, release rules, faults and partition state transitions that
-    /// occurred.
+    /// The coverage of the trial: which reported events, release-dependent behaviours, faults and partition state
+    /// transitions occurred.
     pub coverage: Coverage,
     /// The details of the failure, if the trial failed.
     pub failure: Option<Box<Failure>>,
@@ -83,9 +84,10 @@ pub struct Outcome {
 /// The details of a failing trial.
 #[derive(Clone, Debug)]
 pub struct Failure {
-    /// The replay line that generates the trial again.
+    /// The `trial replay` command line that reproduces the failing trial.
     pub line: Line,
-    /// The steps that were executed, with the failure as the expected result: a scenario that runs to the same hash.
+    /// A scenario that reproduces the failing run exactly. It has the steps that were executed, and the failure as its
+    /// expected result.
     pub scenario: Scenario,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -138,8 +140,8 @@ impl Outcome {
         !self.fails_by.is_empty()
     }
 
-    /// Returns whether the causes of the trial's failures were searched for, and are all known Kafka flaws that no
-    /// ZooKeeper-based release fixes.
+    /// Returns whether the trial fails only because of known Kafka flaws that no ZooKeeper-based release fixes. Returns
+    /// false if the causes were not searched for.
     pub fn is_only_known(&self) -> bool {
         let attribution = self.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
         attribution.is_some_and(Attribution::is_only_known)
@@ -175,7 +177,7 @@ impl Question {
         })
     }
 
-    /// Returns this search based on the user's cluster or settings.
+    /// Returns this search, changed to generate its scenarios from the user's cluster or settings.
     ///
     /// # Errors
     /// If no valid plan can be generated from that cluster and those settings.
@@ -202,13 +204,10 @@ impl Question {
         drawn.scenario.phases = self.phases;
         let name = format!("{} {} {seed}", self.era, self.profile);
         let ready = ValidScenario::of(drawn.scenario.clone(), &name);
-        (
-            drawn,
-            ready.unwrap_or_else(|problem| panic!("a generated plan must be a valid scenario: {problem}")),
-        )
+        (drawn, ready.unwrap_or_else(|problem| panic!("a generated scenario must be valid: {problem}")))
     }
 
-    /// Returns the replay line of a seed.
+    /// Returns the `trial replay` command line that reproduces the trial of a seed.
     pub fn line(&self, seed: u64, drawn: &Drawn) -> Line {
         Line {
             era: self.era.release,
@@ -223,7 +222,8 @@ impl Question {
         }
     }
 
-    /// Returns the replay line of a seed without the version and plan hash, so that no plan has to be generated.
+    /// Returns the `trial replay` command line for a seed, without the version and the scenario hash. This avoids
+    /// generating the scenario.
     pub fn line_in_short(&self, seed: u64) -> String {
         let mut line = format!("trial replay era={} profile={} seed={seed}", self.era.release, self.profile);
         self.rules.iter().for_each(|(rule, value)| line += &format!(" rule={rule}={value}"));
@@ -253,8 +253,8 @@ impl Question {
     ) -> Outcome {
         let mut outcome = self.trial(seed);
         if let Some(failure) = &mut outcome.failure {
-            // Use the scenario as generated, not only its executed steps: with different release rules it may need
-            // steps that were skipped in this run.
+            // Search for the cause with all generated steps, not only the executed ones. A rerun with the behaviour of
+            // another Kafka release may need steps that this run skipped.
             let case = Case::of(&self.plan(seed).0.scenario, &self.era, seed);
             failure.attribution = why(&case, &outcome.fails_by, &|result| self.fails_by(result));
         }

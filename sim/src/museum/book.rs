@@ -62,7 +62,7 @@ pub struct ReleaseResults {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Unattributed {
-    /// The replay line of the trial.
+    /// The `trial replay` command line that reproduces the trial.
     pub line: String,
     /// A description of the trial's failures.
     pub fails_by: String,
@@ -76,9 +76,10 @@ pub struct Found {
     pub cause: String,
     /// The number of trials that fail for this cause.
     pub trials: u64,
-    /// The most severe violated property in the first trial of each seed range (base seed) that failed for this cause.
+    /// Examples of the properties that this cause violates. Each is the most severe violation in the first trial of a
+    /// seed range that failed for this cause.
     pub properties: Vec<String>,
-    /// The number of the first trial that failed for this cause, by fault profile and seed range (base seed).
+    /// For each fault profile and each range of seeds, the number of the first trial that failed for this cause.
     pub first: Vec<[Option<u64>; BASES]>,
     /// The result of shrinking one of the trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -89,7 +90,7 @@ pub struct Found {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Shrunk {
-    /// The replay line of the trial.
+    /// The `trial replay` command line that reproduces the trial.
     pub line: String,
     /// The number of steps before shrinking.
     pub before: u64,
@@ -118,7 +119,7 @@ pub struct Mutation {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Catch {
-    /// The replay line of the trial.
+    /// The `trial replay` command line that reproduces the trial.
     pub line: String,
     /// The failures that the trial has only with the planted bug.
     pub fails_by: Vec<String>,
@@ -251,7 +252,7 @@ impl ResultsFile {
         let head: Head = serde_json::from_str(text).map_err(|error| not_read(&error))?;
         if head.grammar != GRAMMAR {
             return Err(format!(
-                "its format version (`grammar`) is {}, but this version of Trial reads {GRAMMAR}",
+                "the file's format version (`grammar`) is {}, but this version of Trial reads {GRAMMAR}",
                 head.grammar
             ));
         }
@@ -261,7 +262,8 @@ impl ResultsFile {
             let profiles = rung.wing.profiles().len();
             if rung.micros.len() != profiles || rung.found.iter().any(|found| found.first.len() != profiles) {
                 return Err(format!(
-                    "the category `{}` has {profiles} profiles, but the counts of {} have a different number",
+                    "the bug category `{}` has {profiles} fault profiles, but the results for \
+                         release {} have a different number",
                     rung.wing, rung.era
                 ));
             }
@@ -312,8 +314,8 @@ impl ResultsFile {
 /// Describes why a text could not be parsed as a results file.
 fn not_read(error: &serde_json::Error) -> String {
     match (error.is_eof(), error.line()) {
-        (true, 0 | 1) => "it ends too early".to_owned(),
-        (true, line) => format!("it ends too early, in line {line}: is it truncated?"),
+        (true, 0 | 1) => "the file ends too early".to_owned(),
+        (true, line) => format!("the file ends too early, in line {line}: is it truncated?"),
         (false, _) => error.to_string(),
     }
 }
@@ -376,8 +378,8 @@ mod tests {
     fn an_invalid_results_file_is_rejected() {
         let good = ResultsFile::default().text();
         for (bad, said) in [
-            (String::new(), "it ends too early"),
-            (good[..good.len() / 2].to_owned(), "it ends too early, in line "),
+            (String::new(), "the file ends too early"),
+            (good[..good.len() / 2].to_owned(), "the file ends too early, in line "),
             (good.replace("\"grammar\": 1", "\"grammar\": 2"), "(`grammar`) is 2"),
             (good.replace("planted", "plated"), "unknown field `plated`"),
         ] {

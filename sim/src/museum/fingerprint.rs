@@ -11,8 +11,8 @@ use kafka::era::Release;
 use kafka::rules::{RuleInfo, Rules};
 use xxhash_rust::xxh3::Xxh3;
 
-/// The number of trials of each profile that go into the fingerprint hash. A relevant change to the simulator already
-/// shows in the first trial.
+/// The number of trials per fault profile whose results are hashed to detect a change of the simulator. One is enough,
+/// because a relevant change already alters the first trial.
 const TRIALS: u64 = 1;
 
 /// Returns the fingerprint of a release: a hash of a few trials of each profile, and of the rules of all releases.
@@ -33,8 +33,8 @@ pub fn fingerprint(wing: Wing, release: Release) -> String {
     let asked = Rules::list().into_iter().filter(|rule| differs(rule) && wing.can_ask(rule));
     let rules: Vec<&str> = asked.map(|rule| rule.name).collect();
     for release in wing.releases() {
-        // Bugs of clients also depend on the release rules for brokers, but replication bugs do not depend on the
-        // release rules for clients.
+        // Client bugs depend on the release-dependent behaviour of both clients and brokers. Replication bugs do not
+        // depend on the behaviour of clients.
         let asked = match wing {
             Wing::Replication | Wing::Quorum | Wing::Transactions => wing.asked(release),
             Wing::Clients => Rules::of(release).values(),

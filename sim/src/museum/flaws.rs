@@ -33,7 +33,7 @@ pub struct Flaw {
 pub enum FixedBy {
     /// The name of a release-dependent rule, and the value of that rule that fixes the bug.
     Rule(&'static str, &'static str),
-    /// The name of a known flaw: no Kafka release that is searched for this category of bugs fixes it.
+    /// The name of a known flaw that is not fixed in any of the Kafka releases that the bug catalogue tests for it.
     Never(&'static str),
 }
 
@@ -71,7 +71,7 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "consumer/read-replica-unreachable",
         Rule("preferred-replica", "in-sync-at-once"),
-        "Generated plans give no consumer a rack."
+        "Generated scenarios give no consumer a `client.rack`."
     ),
     flaw!(
         "log/producer-snapshot-ahead-of-log",
@@ -141,8 +141,8 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "consumer/spin-without-a-coordinator",
         Rule("poll-without-coordinator", "waits"),
-        "The consumer busy-loops only while `poll` waits for a heartbeat. The later fix of that wait \
-             also fixes this bug, so failures are attributed to the later fix."
+        "The consumer busy-loops only while `poll` waits for a heartbeat. A later Kafka release \
+             fixes that wait, which also fixes this bug, so failures are attributed to that later fix."
     ),
     flaw!(
         "groups/never-rejoins",
@@ -155,7 +155,8 @@ pub const FLAWS: &[Flaw] = &[
         "groups/stuck-in-completing",
         Rule("sync-timeout", "rebalance-timeout"),
         "The group leader must hang before it sends the assignment, and keep sending heartbeats for \
-             longer than a plan lasts. In generated plans every consumer eventually polls again."
+             longer than a generated scenario lasts. In generated scenarios every consumer eventually \
+             polls again."
     ),
     flaw!("groups/static-member-forgotten", Rule("static-rejoin", "persists")),
     flaw!("groups/static-restart-orphans-partition", Never("static-rejoin")),
@@ -163,15 +164,15 @@ pub const FLAWS: &[Flaw] = &[
         "groups/offsets-expire",
         Rule("offset-expiry", "after-members"),
         "A committed offset must stay unchanged for its retention time (at least a minute), and \
-             then a consumer with `auto.offset.reset=latest` must restart. Consumers in generated plans \
-             start at the earliest offset."
+             then a consumer with `auto.offset.reset=latest` must restart. Consumers in generated \
+             scenarios start at the earliest offset."
     ),
     flaw!(
         "groups/offsets-expire-while-joining",
         Rule("offset-expiry", "unsubscribed-when-stable"),
         "A committed offset must expire while the group is rebalancing, and then a consumer with \
-             `auto.offset.reset=latest` must restart. Consumers in generated plans start at the earliest \
-             offset."
+             `auto.offset.reset=latest` must restart. Consumers in generated scenarios start at the \
+             earliest offset."
     ),
     flaw!("groups/stale-offsets-after-failover", Rule("loaded-groups", "at-the-end")),
     flaw!("quorum/static-voter-loses-its-disk", Never("forgotten-vote")),
@@ -251,8 +252,8 @@ impl Flaw {
         }
     }
 
-    /// For a known flaw, returns which clusters do not have it. For a bug that a change of a release rule fixes,
-    /// returns `End::Never`.
+    /// If the bug is a known flaw, returns which clusters do not have it. If the bug is fixed by a release-dependent
+    /// rule, returns `End::Never`.
     pub fn end(&self) -> End {
         match self.mended_by {
             Rule(..) => End::Never,
@@ -265,8 +266,8 @@ impl Flaw {
         self.fix_boundaries()[0]
     }
 
-    /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. If several release lines have the
-    /// fix, the bug may be indistinguishable from another bug in the newest line.
+    /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. A fix may be backported to several
+    /// minor versions, and in the newest of them another bug may mask this one.
     pub fn seen_in(&self, book: &ResultsFile) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
@@ -278,8 +279,8 @@ impl Flaw {
     fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
-            // A known flaw that a new Kafka feature fixes has no release rule, but may still be absent from the newer
-            // releases that are searched.
+            // Some known flaws are fixed by a new Kafka feature rather than by a release-dependent rule. The newer
+            // releases that the catalogue tests do not have such a flaw.
             let ends = |pair: &&[Release]| self.end() == End::In(pair[1]);
             let last = can_run.windows(2).find(ends).map(|pair| (pair[0], Some(pair[1])));
             return vec![last.unwrap_or((can_run[can_run.len() - 1], None))];
@@ -287,7 +288,10 @@ impl Flaw {
         let has = |release: &Release| release.is_in(value_of(rule, value).ranges);
         let pairs = can_run.windows(2).rev().filter(|pair| !has(&pair[0]) && has(&pair[1]));
         let fix_boundaries: Vec<_> = pairs.map(|pair| (pair[0], Some(pair[1]))).collect();
-        assert!(!fix_boundaries.is_empty(), "some release must introduce {rule}={value}");
+        assert!(
+            !fix_boundaries.is_empty(),
+            "some Kafka release must introduce the rule value {rule}={value}"
+        );
         fix_boundaries
     }
 }

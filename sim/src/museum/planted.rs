@@ -28,7 +28,7 @@ pub struct Planted {
 fn all() -> impl Iterator<Item = Planted> {
     let rules = Rules::list();
     RULES.into_iter().flat_map(move |(rule, wing)| {
-        let info = rules.iter().find(|info| info.name == rule).expect("the rule exists");
+        let info = rules.iter().find(|info| info.name == rule).expect("a rule with this name exists");
         let planted = |value: &RuleValue| Planted { rule, wing, value: *value };
         info.values.iter().map(planted).collect::<Vec<_>>()
     })
@@ -44,8 +44,8 @@ pub fn wing_of(mutation: &str) -> Wing {
     all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
 }
 
-/// Runs a trial with a planted bug. Returns its replay line and the failures that it has only with the bug, or `None`
-/// if there are none.
+/// Runs a trial with a deliberately planted bug. Returns the `trial replay` line and the failures that occur only with
+/// the bug, or `None` if there are none.
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
     let Planted { rule, wing, .. } = all().find(|planted| planted.value.name == mutation)?;
     let place = Place::of(wing, trial);

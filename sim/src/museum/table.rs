@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 pub struct Search {
     /// The index of the fault profile among the profiles of its bug category.
     pub profile: usize,
-    /// For each independent seed range (base seed), the number of trials needed to find the bug, ascending. Ranges that
-    /// have not found the bug come last.
+    /// The number of trials needed to find the bug in each independent range of seeds, in ascending order. Ranges that
+    /// have not found the bug are `None` and come last.
     pub trials: [Option<u64>; BASES],
     /// Processor time of one trial, in microseconds.
     pub micros: u64,
@@ -58,8 +58,8 @@ pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
 pub struct Museum<'a> {
     /// The contents of the results file.
     pub book: &'a ResultsFile,
-    /// The releases whose trial counts are stale, because the simulator, the scenario generator or the release rules
-    /// have changed.
+    /// The releases whose trial counts are stale, because the simulator, the scenario generator or the
+    /// release-dependent rules have changed.
     pub stale: BTreeSet<(Wing, Release)>,
 }
 
@@ -71,16 +71,16 @@ struct Row<'a> {
     rung: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
     search: Option<Search>,
-    /// For the next searched release without the bug: the total number of trials, and the number that failed without a
-    /// known cause.
+    /// The results of the first tested release that does not have the bug: the total number of trials, and the number
+    /// that failed without a known cause.
     quiet: Option<(u64, u64)>,
 }
 
 /// Explains the columns of the table of bugs.
-const LEGEND: &str = "`absent in` is the next counted release without the bug; the fix may be in an earlier release. \
-                      `trials` (median) and `90 %` are the trials needed to find the bug, over nine base seeds, and \
-                      `s` is the median in processor seconds. `steps` gives the steps after and before shrinking. \
-                      `control` is the number of trials in the release without the bug.";
+const LEGEND: &str = "`absent in` is the next tested release without the bug; the fix may be in an earlier release. \
+     `trials` (median) and `90 %` are the trials needed to find the bug, over nine seed ranges, and `s` \
+     is the median in processor seconds. `steps` gives the steps after and before shrinking. `control` \
+     is the number of trials in the release without the bug.";
 
 impl Museum<'_> {
     fn rows(&self) -> Vec<Row<'_>> {
@@ -158,7 +158,7 @@ impl Museum<'_> {
         let unfound = rows.iter().filter(|row| row.search.is_none());
         let line = |row: &Row<'_>| {
             let trials = match row.rung {
-                Some(rung) => format!("not found in {} trials of {}.", rung.trials, row.with),
+                Some(rung) => format!("the bug was not found in {} trials of {}.", rung.trials, row.with),
                 None => format!("no trials of {} have been run.", row.with),
             };
             let line =
@@ -215,7 +215,7 @@ impl Museum<'_> {
             let least = self.book.of_wing(wing).map(|rung| rung.trials).min()?;
             let on = match self.book.of_wing(wing).count() {
                 1 => "in one release".to_owned(),
-                rungs => format!("in {rungs} releases, at least {least} in each"),
+                rungs => format!("in {rungs} releases, at least {least} trials per release"),
             };
             Some(match unattributed {
                 0 => format!("{wing}: {trials} trials {on}: 0 unattributed"),
@@ -230,8 +230,9 @@ impl Museum<'_> {
             self.stale.iter().map(|(wing, release)| format!("{release} ({wing})")).collect();
         (!stale.is_empty()).then(|| {
             format!(
-                "* stale: counted with another version of the simulator, the plan generator or the \
-                     rules: {}. `trial museum --trials N --era RELEASE` replaces these counts.",
+                "* stale: these trials were counted with another version of the simulator, the \
+                     scenario generator or the rules: {}. `trial museum --trials N --era RELEASE` \
+                     replaces these counts.",
                 stale.join(", ")
             )
         })

@@ -61,9 +61,9 @@ impl Wing {
         }
     }
 
-    /// Returns whether the generated scenarios for this category of bugs can ever evaluate a release-dependent rule. No
-    /// generated scenario has a compacted topic, `Replication` and `Clients` always use ZooKeeper, and `Quorum` has no
-    /// transactions.
+    /// Returns whether a release-dependent rule can affect the generated scenarios for this category of bugs. Some
+    /// rules cannot: no generated scenario has a compacted topic, the categories `Replication` and `Clients` always use
+    /// ZooKeeper, and `Quorum` has no transactions.
     pub(super) fn can_ask(self, rule: &RuleInfo) -> bool {
         let is_of_quorum = quorum::names().contains(&rule.name);
         let is_possible = match rule.subject {
@@ -91,13 +91,13 @@ impl Wing {
         }
     }
 
-    /// Returns whether Kafka releases that differ in the named rule are searched separately for this category of bugs.
+    /// Returns whether two Kafka releases that differ in the named rule need separate trials for this category of bugs.
     #[deprecated(since = "0.1.1", note = "use `rungs` or `rung_of`")]
     pub fn has_rungs_by(self, rule: &str) -> bool {
         Rules::list().iter().any(|known| known.name == rule && self.separates_releases_by(known))
     }
 
-    /// Returns whether Kafka releases that differ in this rule are searched separately for this category of bugs.
+    /// Returns whether two Kafka releases that differ in this rule need separate trials for this category of bugs.
     fn separates_releases_by(self, rule: &RuleInfo) -> bool {
         // The release-dependent rules for replication also apply to KRaft clusters.
         let own = if self == Wing::Quorum { Wing::Replication } else { self };
@@ -122,14 +122,14 @@ impl Wing {
         alike
     }
 
-    /// Returns the Kafka releases in which trials are run: the last of each group of consecutive releases that behave
-    /// identically for this category of bugs.
+    /// Returns the Kafka releases in which trials are run for this category of bugs. If consecutive releases behave
+    /// identically, only the newest of them is included.
     pub fn rungs(self) -> Vec<Release> {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
 
-    /// Returns the release whose trials also count for `release` because both behave identically, or `None` if
-    /// `release` is not searched for this category of bugs.
+    /// Returns the Kafka release that is tested in place of `release`, because both behave identically for this
+    /// category of bugs. Returns `None` if the category does not cover `release`.
     pub fn rung_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()
@@ -137,7 +137,7 @@ impl Wing {
 
     /// Returns the newest Kafka release that is searched for this category of bugs.
     pub fn newest(self) -> Release {
-        *self.releases().last().expect("there are releases")
+        *self.releases().last().expect("every bug category has at least one release")
     }
 }
 

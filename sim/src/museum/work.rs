@@ -63,7 +63,7 @@ pub fn round(wing: Wing) -> u64 {
 }
 
 /// Returns the search parameters for a release and fault profile. Only the `quorum` profile starts periodic timers at
-/// random offsets; the stored trial counts of the other profiles depend on fixed offsets.
+/// random offsets. The other profiles use fixed offsets, because their stored trial counts were measured that way.
 pub fn question(release: Release, profile: Profile) -> Question {
     let phases = if profile == Profile::Quorum { Phases::Drawn } else { Phases::Fixed };
     Question {
@@ -90,7 +90,8 @@ pub fn take(rung: &mut ReleaseResults, outcome: &Outcome, micros: u64) {
     rung.micros[place.profile] += micros;
     let Some(failure) = &outcome.failure else { return };
     rung.failing += 1;
-    let attribution = failure.attribution.as_ref().expect("trials are attributed");
+    let attribution =
+        failure.attribution.as_ref().expect("the causes of every failing trial have been searched for");
     if !attribution.is_complete() {
         rung.unattributed += 1;
         if rung.named.len() < MOST_NAMED {
@@ -115,7 +116,8 @@ pub fn try_again(rung: &mut ReleaseResults, release: Release) {
             rung.unattributed -= 1;
             continue;
         };
-        let attribution = failure.attribution.as_ref().expect("trials are attributed");
+        let attribution =
+            failure.attribution.as_ref().expect("the causes of every failing trial have been searched for");
         if attribution.is_complete() {
             rung.unattributed -= 1;
             enter_causes(rung, place, attribution);
@@ -133,7 +135,7 @@ fn enter_causes(rung: &mut ReleaseResults, place: Place, attribution: &Attributi
             .0
             .iter()
             .find(|explained| explains(explained))
-            .expect("every cause explains a failure");
+            .expect("every cause belongs to at least one failure");
         let found = rung.find_mut(&key_of(cause));
         found.trials += 1;
         let first = &mut found.first[place.profile][place.base];

@@ -63,8 +63,8 @@ pub struct Bench<'a, C> {
     last_copy: Option<Arc<str>>,
     /// For a liveness failure, the fault-free time that the cluster gets at the end to recover. Zero otherwise.
     rest: Micros,
-    /// The behaviour changes (release rules) of releases older than the fix. A simplified scenario must still fail with
-    /// each of them.
+    /// The behaviour changes of the Kafka releases before the release that has the fix. A simplified scenario must
+    /// still fail with each of these changes applied.
     before: Vec<Change>,
     most_tries: u64,
     go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
@@ -111,14 +111,16 @@ impl<'a, C: Executor> Bench<'a, C> {
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
         let mut before = later(&case);
-        // If the fix is several release rules or a whole release, no single rule may fix a simplified scenario. If the
-        // fix is one rule, other rules of the same release may fix the simplified scenario too.
+        // Choose the behaviour changes with which a simplified scenario must still fail. If the fix is several changes
+        // or a whole release, no single change may make the scenario pass. If the fix is one change, other changes of
+        // the same release are allowed to make it pass.
         if let Some(fix) = reason.one_rule() {
             let first = before.iter().position(|change| change.since == fix.since);
             before.truncate(first.unwrap_or(0));
         }
-        // A release rule that already makes the original scenario pass was rejected as the cause of the failure. Ignore
-        // that rule here, or every simplified scenario would be rejected.
+        // Some behaviour changes make the original scenario pass although they were rejected as the cause of the
+        // failure. Do not require simplified scenarios to fail with those changes, or every simplification would be
+        // rejected.
         before.retain(|change| {
             case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
         });
@@ -156,7 +158,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             skipped: AtomicU64::new(0),
             run: AtomicU64::new(0),
         };
-        let gone = bench.go(&bare, None, Keep::Nothing).expect("the case has just been validated");
+        let gone = bench.go(&bare, None, Keep::Nothing).expect("the test case has just been validated");
         bench.last_copy = bench.failure.last_copy(&gone.result);
         if bench.failure.is_of_liveness() && gone.result.world.is_undisturbed() {
             bench.rest = final_idle_time(&bench.held.plan);
@@ -214,8 +216,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.reason.cure()?.given_to(case)
     }
 
-    /// Runs a test case, starting from the latest saved state of the earlier run `past` up to which both have the same
-    /// steps.
+    /// Runs a test case. To save time, it skips the initial steps that it shares with the earlier run `past`, by
+    /// starting from a saved simulation state of that run.
     fn go(&self, case: &Case, past: Option<&ForkedRun>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
         let fork = past
@@ -272,8 +274,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         Some(Tried { realised: gone.realised, verdict })
     }
 
-    /// Returns whether a test case fails for `seed` with every wait condition met, and passes with the fix. With
-    /// `same_verdict`, the run must also end with the result `verdict`.
+    /// Returns whether a test case fails for `seed` without any wait step timing out, and passes once the fix is
+    /// applied. If `same_verdict` is set, the failing run must also have the violations and lost records in `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
         let case = case.from_seed(seed);
         let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
@@ -284,7 +286,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             && self.fixed(&case).is_none_or(|fixed| fixed.fails(&self.failure, self.budget) == Some(false))
     }
 
-    /// Returns for how many of the seeds below `seeds` a simplified scenario fails.
+    /// Runs a simplified scenario with each seed from 0 to `seeds - 1`, and returns how many of those runs fail.
     pub fn score(&self, tried: &Tried, seeds: u64) -> u64 {
         let case = self.case_of(tried.realised.clone());
         (0..seeds).filter(|seed| self.fails_from(&case, *seed, &tried.verdict)).count() as u64
@@ -309,20 +311,21 @@ impl<'a, C: Executor> Bench<'a, C> {
         None
     }
 
-    /// Adds `tries` to the count, reports progress, and checks whether shrinking must stop.
+    /// Adds `tries` to the number of candidate scenarios tried, reports progress, and checks whether shrinking must
+    /// stop.
     pub fn count(&mut self, pass: &'static str, tries: u64) {
         self.tries = self.most_tries.min(self.tries + tries);
         let progress = Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() };
         self.stopped |= self.tries >= self.most_tries || !(self.go_on)(&progress);
     }
 
-    /// Reports progress for a shrinker pass that runs even if the progress callback asks to stop.
+    /// Reports progress for a shrinker pass that cannot be interrupted.
     pub fn say(&mut self, pass: &'static str) {
         (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
     }
 
-    /// Makes `plan` the current scenario if it fails, and returns whether it does. A scenario reduced to its executed
-    /// steps may name fewer clients, and so may not fail.
+    /// Makes `plan` the shrinker's current scenario if it still fails, and returns whether it does. The check is needed
+    /// because removing skipped steps can also remove clients from the scenario, which changes the run.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
         let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };

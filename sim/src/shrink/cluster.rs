@@ -216,9 +216,9 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     places
 }
 
-/// Returns variants of a scenario without some or all of its `in_force` properties, which are checked although the
-/// release does not guarantee them. This shrinker pass runs first: a shortened scenario would violate such a property
-/// in every release, just for lack of time.
+/// Returns variants of a scenario that check fewer `in_force` properties. These are properties that the scenario checks
+/// although the Kafka release does not guarantee them. This shrinker pass runs first, because a shortened scenario
+/// would violate such a property in every release, simply by ending too early.
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();
@@ -230,8 +230,8 @@ pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     all.into_iter().chain((0..plan.in_force.len()).map(without)).collect()
 }
 
-/// Returns variants of a scenario with the default network or disks, or without per-node releases, rule overrides, the
-/// controller's placement or a consumer's redundant assignment.
+/// Returns variants of a scenario that each drop one customization. The customizations are: network options, disk
+/// options, per-node releases, rule overrides, the controller's placement, and a consumer's redundant assignment.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut with = |change: &dyn Fn(&mut Scenario)| {

@@ -82,7 +82,7 @@ fn less(condition: &Condition) -> Vec<Condition> {
         Condition::InEra(table) => table.0.iter().flat_map(|(_, own)| own.0.clone()).collect(),
         // Remove one key at a time. A result that does not deserialize is not a valid condition and is skipped.
         Condition::Replica(_) | Condition::State(_) | Condition::Leader(_) | Condition::Controller(_) => {
-            let value = serde_json::to_value(condition).expect("a condition is JSON");
+            let value = serde_json::to_value(condition).expect("a condition serializes to JSON");
             let (claim, keys) = value.as_object().and_then(|entry| entry.iter().next()).expect("one claim");
             let keys: Vec<&String> = keys.as_object().into_iter().flat_map(|keys| keys.keys()).collect();
             let without = |key: &&String| {
@@ -134,7 +134,8 @@ fn counts(condition: &Condition) -> bool {
     }
 }
 
-/// Tries to replace a wait for a number of records with a wait for the acknowledgement of one record.
+/// Tries to simplify a step that waits for a number of records, so that it waits for the acknowledgement of one record
+/// instead.
 fn acknowledged<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
     let (Some(before), Some(after)) = (before, after) else { return };

@@ -1,5 +1,6 @@
-//! Makes default settings explicit in a shrunk scenario if they differ between releases and affect an expected result
-//! (`verdicts`). The values are those of the failing release.
+//! Writes default values explicitly into a shrunk scenario. This is done for settings whose default differs between
+//! releases and affects the scenario's expected results (`verdicts`). The values are the defaults of the failing
+//! release.
 //!
 //! A scenario's expected results should show the effect of the release rule that the failure depends on. Without
 //! explicit settings they would also show changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and

@@ -80,7 +80,7 @@ pub struct Shrunk {
     /// The number of events that were skipped by starting from saved simulation states, and the number that were
     /// simulated.
     pub saved: (u64, u64),
-    /// The number of seeds for which the failing release gives the scenario's expected result.
+    /// The number of tested seeds with which the shrunk scenario fails as expected in the failing Kafka release.
     pub seeds: u64,
     /// The number of seeds tested, starting at 0: [`SEEDS`], or [`FEW_SEEDS`] if shrinking was stopped early.
     pub of_seeds: u64,
@@ -98,13 +98,13 @@ impl Shrunk {
         };
         vec![
             format!(
-                "{failure} in {}: {} steps, {before} before; {steady}",
+                "{failure} in {}: {} steps, {before} before shrinking; {steady}",
                 case.release,
                 scenario.steps.len()
             ),
             match (failure, reason) {
                 (Failure::Loses(loss), Reason::Unattributed(_)) => {
-                    format!("{} allows this loss", loss.name())
+                    format!("{} allows this loss of records", loss.name())
                 }
                 _ => reason.to_string(),
             },
@@ -142,11 +142,11 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
     let failure = match asked {
         Some(asked) if asked.is_in(&gone.result) => asked.clone(),
         Some(asked) => {
-            let problem = Problem::new(format!("this run does not fail by {asked}"));
+            let problem = Problem::new(format!("this run does not have the failure {asked}"));
             let names: Vec<&str> = all.iter().map(Failure::name).collect();
             return Err(match names.is_empty() {
                 true => problem.help("no property is violated and no record is lost"),
-                false => problem.help(format!("it fails by: {}", names.join(", "))),
+                false => problem.help(format!("the run's failures are: {}", names.join(", "))),
             });
         }
         None => all.first().cloned().ok_or_else(|| {
@@ -154,8 +154,9 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
                 Problem::new("this run does not fail: no property is violated and no record is lost");
             match &gone.result.unmet {
                 Some(unmet) => problem.help(format!("the run did not reach its end: {}", unmet.what)),
-                None => problem
-                    .help("it may fail in another release or with another seed: try `--era` or `--seed`"),
+                None => problem.help(
+                    "the scenario may fail in another release or with another seed: try `--era` or `--seed`",
+                ),
             }
         })?,
     };
@@ -184,8 +185,8 @@ pub fn shrink<C: Executor>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
     let mut bench = Bench::new(case, failure, reason, events, crew, most_tries, go_on)?;
     reduce::all(&mut bench);
-    // A failure that was too rare for its cause to be found often recurs reliably in the shrunk scenario, so search for
-    // the cause again.
+    // The original failure may have been too rare for its cause to be found. The shrunk scenario often fails reliably,
+    // so search for the cause again.
     if bench.reason.cure().is_none() && !bench.stopped {
         bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
     }

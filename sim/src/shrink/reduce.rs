@@ -16,7 +16,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     bench.seeds = failing(bench);
     let is_robust = bench.seeds.len() as u64 == ROBUST;
     if !is_robust {
-        // A scenario that fails for only some seeds does so by chance, so those seeds need not be preserved.
+        // If a scenario fails for only some seeds, it fails by chance. Simplified scenarios then need not fail for the
+        // same seeds.
         bench.seeds.clear();
     }
     each(bench, "in force", cluster::less_in_force);
@@ -37,8 +38,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
         bench.seeds = failing(bench);
         remove_randomness(bench);
         smaller(bench);
-        // Replace node names with roles (such as "the leader") last: a role refers to a partition, which could then not
-        // be removed from the scenario.
+        // Replacing node names with roles (such as "the leader") is the last pass. A role refers to a partition, so
+        // later passes could not remove that partition from the scenario.
         roles::all(bench);
     });
 }

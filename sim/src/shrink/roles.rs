@@ -28,7 +28,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns the node that a step acts on, if a role can replace its name. That is true of steps on a running node.
+/// Returns the node that a step acts on, if the step acts on a running node. Only then can a role, such as "the
+/// leader", replace the node's name.
 fn role_of(step: &mut Step) -> Option<&mut Role> {
     match step {
         Step::Kill(role)

@@ -6,8 +6,8 @@ use super::bench::Bench;
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Messages, RunUntil, Step, SurvivesWord, When};
 
-/// Drops the steps after the failure: finds the shortest prefix that still fails, by bisection. Each try starts from a
-/// saved simulation state, so it runs only the remaining steps.
+/// Drops the steps after the failure, by bisecting for the shortest prefix of the steps that still fails. Each attempt
+/// starts from a saved simulation state, so it runs only the remaining steps.
 pub fn cut_the_end<C: Executor>(bench: &mut Bench<'_, C>) {
     let (mut fails, mut holds) = (bench.plan().steps.len(), 0);
     while holds + 1 < fails && !bench.stopped {
@@ -139,8 +139,9 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns variants of a scenario in which a `when` step becomes a `run_until` for its condition, followed by its
-/// steps, placed before one of the later `run_for` steps.
+/// Returns variants of a scenario in which one asynchronous `when` step is made sequential. The step becomes a
+/// `run_until` for its condition, followed by its nested steps. These are placed before one of the later `run_for`
+/// steps.
 fn awaited(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -161,7 +162,7 @@ fn awaited(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns the variants of a network cut that have one node fewer on either side.
+/// Returns the variants of a network partition that have one node fewer on one of the two sides.
 fn fewer_pairs<T: Clone>(from: &[T], to: &[T]) -> Vec<(Vec<T>, Vec<T>)> {
     let mut pairs = Vec::new();
     let less = |all: &[T], index: usize| {

@@ -145,7 +145,10 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
     scenario.title = match failure {
         Failure::Violates(name) => {
             let info = PROPERTIES.iter().find(|property| property.name == *name);
-            format!("In {here} {}", info.expect("properties are listed").broken)
+            format!(
+                "In {here} {}",
+                info.expect("every violated property is in the list of properties").broken
+            )
         }
         Failure::Loses(loss) => format!("In {here} records are lost, as {} allows", loss.name()),
     };
@@ -189,7 +192,8 @@ fn is_number(source: &str) -> bool {
     digits.is_some_and(|digits| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// Returns the name of a release for a scenario file: the name of its release line, if it is the latest of that line.
+/// Returns the name of a release for use in a scenario file. The latest patch release of a minor version is named by
+/// that version alone, such as `2.8`.
 fn name_of(release: Release) -> String {
     match Era::parse(&release.line()) {
         Ok(era) if era.release == release => release.line(),
@@ -226,8 +230,8 @@ pub(super) fn outcomes<C: Executor>(
     crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
-/// Returns the expected results to list in a scenario's `verdicts`: those of the failing release, of the newest
-/// release, and of the releases on both sides of every change of result.
+/// Returns the expected results to list in a scenario's `verdicts` section. They cover the failing release, the newest
+/// release, and each pair of consecutive releases whose results differ.
 fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
     let outcomes = outcomes(scenario, &all, crew);
@@ -246,8 +250,8 @@ fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec
     told
 }
 
-/// Returns the number of seeds for which the failing release gives its expected result. Removes the expected results
-/// (`verdicts`) of other releases that hold for fewer seeds.
+/// Returns the number of seeds with which the scenario fails as expected in the failing release. Also removes the
+/// expected result (in `verdicts`) of any other release if that result occurs with fewer seeds.
 fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,

@@ -19,7 +19,8 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
     ROUND.iter().map(|millis| Span(Micros::from_millis(*millis)))
 }
 
-/// The number of candidate scenarios that are run with all seeds between two calls of the progress callback.
+/// The number of candidate scenarios that the shrinker tests, each with all seeds, between two calls of the progress
+/// callback.
 const AT_ONCE: usize = 4;
 
 /// The default time limit of a `run_until` step.
@@ -39,8 +40,8 @@ pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<Str
     }
 }
 
-/// Replaces each wait whose condition is not met with the fix by a `run_for` of at least the time it took. A release
-/// that has the fix could not run the original wait.
+/// Finds the wait steps whose condition never becomes true once the fix is applied, and replaces each with a `run_for`
+/// of at least the time it took. Otherwise the scenario could not run on a release that has the fix.
 pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     let path = Path::default().key("steps");
     let mut index = 0;
@@ -115,8 +116,8 @@ pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Continues shrinking from the candidate scenario that fails for the most seeds, if it fails for at least as many as
-/// the current scenario (more, with `only_more`). Returns whether a candidate was adopted.
+/// Adopts the candidate scenario that fails for the most seeds, and returns whether one was adopted. The candidate must
+/// fail for at least as many seeds as the current scenario, or for more if `only_more` is set.
 pub fn best<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

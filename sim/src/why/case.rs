@@ -31,7 +31,8 @@ pub struct Case {
     pub seed: u64,
 }
 
-/// The event limit of a rerun: a factor that multiplies the event count of the first run, and a constant that is added.
+/// The limit on simulation events for a rerun, as `(factor, constant)`. The limit is the event count of the first run
+/// times the factor, plus the constant.
 const RERUN_BUDGET: (u64, u64) = (4, 200_000);
 
 impl Case {
@@ -139,7 +140,7 @@ impl Case {
 
 /// Returns the Kafka release, with its rules ([`Era`]), for which a test case was validated.
 pub fn era_of(ready: &ValidScenario) -> &Era {
-    ready.asked.as_ref().expect("a case is validated with its era")
+    ready.asked.as_ref().expect("a test case is validated with its Kafka release")
 }
 
 /// Returns the scenario without the parts that do not affect a run: remarks, expectations and snapshot settings.
@@ -159,7 +160,8 @@ fn without_remarks(scenario: &Scenario) -> Scenario {
 fn steps_without_remarks(steps: &[Step]) -> Vec<Step> {
     let mut left = Vec::new();
     for step in steps {
-        // Any step of a test case may be without effect, so the wrapper that marks a step as optional is dropped.
+        // In a test case every step is allowed to have no effect, so remove the wrapper that marks a single step as
+        // optional.
         match step.bare() {
             step if step.kind() == Kind::Words => {}
             // An empty condition is met at once.

@@ -26,7 +26,7 @@ pub struct Explained {
     pub fails_by: Vec<&'static str>,
     /// The causes of these failures. Empty if no cause was found.
     pub causes: Vec<Cause>,
-    /// In how many runs with other seeds or timings the failure recurred.
+    /// The number of reruns, with other seeds or timings, in which the failure occurred again.
     pub alike: usize,
 }
 
@@ -82,9 +82,10 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
             }
             continue;
         };
-        let fixed = cure.given_to(&base).expect("the fix was tested");
-        let names = search.fails_by(&fixed).expect("the fix was tested");
-        // The most severe failure remains despite the fix if something else causes that failure again much later.
+        let fixed = cure.given_to(&base).expect("the fix has already been applied to this test case");
+        let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
+        // The most severe failure can remain despite the fix: a different cause may trigger the same failure much later
+        // in the run.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
         let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);
@@ -100,7 +101,8 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
     all
 }
 
-/// Splits the failures that the fix for `strongest` prevents into consequences of `strongest` and unrelated failures.
+/// Takes the failures that disappear when the most severe failure (`strongest`) is fixed. Splits them into consequences
+/// of that failure and unrelated failures.
 fn consequences(
     case: &Case,
     strongest: &str,

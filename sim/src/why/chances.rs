@@ -15,11 +15,11 @@ use kafka::time::Time;
 /// The estimated probability of the failure at one point of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Chance {
-    /// The simulated time at which the run was forked to estimate the probability.
+    /// The simulated time of the saved state from which the reruns start that estimate the probability of the failure.
     pub at: Time,
-    /// The number of simulation events before the run was forked.
+    /// The number of simulation events before the saved state from which the reruns start.
     pub events: u64,
-    /// The index of the scenario step that was waiting when the run was forked.
+    /// The index of the scenario step that was waiting when the simulation state was saved for the reruns.
     pub step: usize,
     /// How many of the reruns from this point of the run failed.
     pub failed: u32,
@@ -53,7 +53,7 @@ pub fn chances<C: Executor>(
         case.seed,
         Going { forgiving: true, budget, keep: Keep::Steps, ..Going::default() },
     );
-    // The events of cluster startup are not printed in the story of the run, so the run is not forked during startup.
+    // The printed report omits the events of cluster startup, so no rerun starts from a state during startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
     let told = first.result.events - from;
     let every = (told / moments.max(1)).max(1);
@@ -66,7 +66,7 @@ pub fn chances<C: Executor>(
             forgiving: true,
             budget,
             from: Some(fork),
-            // Seed 0 has no network jitter, so the reruns from a fork start at seed 1.
+            // Seed 0 has no network jitter, so the reruns from a saved state use seeds from 1 upwards.
             reseed: Some(1 + future),
             ..Going::default()
         };
@@ -84,8 +84,8 @@ pub fn chances<C: Executor>(
     Ok(forks.iter().zip(failed.chunks(futures.max(1) as usize)).map(chance).collect())
 }
 
-/// Finds the largest rise in probability, if it is at least 25 percentage points. Returns its index and the percentages
-/// before and after.
+/// Finds the largest rise in the probability of the failure between two points of the run. Returns the index of the
+/// rise and the percentages before and after it, or `None` if it is below 25 percentage points.
 pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
     let rises =
         chances.windows(2).enumerate().map(|(index, pair)| (index + 1, pair[0].percent(), pair[1].percent()));

@@ -29,17 +29,17 @@ impl Change {
         (self.rule.to_owned(), self.to.to_owned())
     }
 
-    /// Returns the part of Kafka that the changed release rule belongs to.
+    /// Returns the part of Kafka whose behaviour changes in the later release.
     pub(super) fn subject(&self) -> Subject {
         info(self.rule).subject
     }
 
-    /// Returns the sentence that describes which behaviour of Kafka the changed release rule decides.
+    /// Returns a sentence that describes which behaviour of Kafka changes in the later release.
     pub(crate) fn question(&self) -> &'static str {
         info(self.rule).about.trim()
     }
 
-    /// Returns whether the changed release rule is about transactions or producing.
+    /// Returns whether the behaviour that changes in the later release concerns transactions or producing.
     pub(super) fn is_about_writing(&self) -> bool {
         matches!(self.subject(), Subject::Transactions | Subject::Producing)
     }
@@ -60,12 +60,12 @@ impl Change {
 /// # Panics
 /// If the rule or the value does not exist.
 pub fn value_of(rule: &str, name: &str) -> RuleValue {
-    *info(rule).values.iter().find(|value| value.name == name).expect("the value exists")
+    *info(rule).values.iter().find(|value| value.name == name).expect("the rule has a value with this name")
 }
 
 fn info(rule: &str) -> &'static RuleInfo {
     static ALL: LazyLock<Vec<RuleInfo>> = LazyLock::new(Rules::list);
-    ALL.iter().find(|info| info.name == rule).expect("the rule exists")
+    ALL.iter().find(|info| info.name == rule).expect("a rule with this name exists")
 }
 
 impl fmt::Display for Change {
@@ -74,8 +74,8 @@ impl fmt::Display for Change {
     }
 }
 
-/// Returns every value of a release-dependent rule that a later release has and this test case does not, in release
-/// order.
+/// Returns all behaviour changes (new values of release-dependent rules) between the test case's Kafka release and
+/// later releases, in release order.
 pub fn later(case: &Case) -> Vec<Change> {
     let own = rules_of(case).values();
     let mut changes: Vec<Change> = Vec::new();
@@ -123,9 +123,9 @@ pub fn overrides(changes: &[Change]) -> Vec<Override> {
     changes.iter().map(Change::as_override).collect()
 }
 
-/// Returns those of `changes` whose values still apply in the newest release that can run the test case.
+/// Returns those behaviour changes that are still in effect in the newest Kafka release that can run the test case.
 pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
-    let newest = rungs(case).last().expect("a case can run");
+    let newest = rungs(case).last().expect("at least one release can run the test case");
     let values = Rules::of(newest).values();
     changes.iter().filter(|change| values.contains(&(change.rule, change.to))).cloned().collect()
 }

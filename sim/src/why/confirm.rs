@@ -26,29 +26,31 @@ use crate::world::spec::NetworkSpec;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// How often the failure must recur in reruns without the fix for the fix to be confirmed.
+/// The number of reruns without a candidate fix that must reproduce the failure before the fix counts as confirmed.
 const RECURRENCES: usize = 8;
-/// How many more reruns must fail without the fix for each rerun that still fails with the fix.
+/// Each rerun that still fails with a candidate fix raises, by this amount, the number of reruns that must fail without
+/// the fix.
 const PENALTY: usize = 4;
-/// The maximum number of reruns with the fix in which the failure may recur.
+/// A candidate fix is rejected if the failure occurs in more than this many reruns with the fix.
 const MOST_WITH_FIX: usize = 6;
 /// The minimum number of rounds (pairs of reruns with and without the fix) for every kind of [`Timing`] change.
 const LEAST_ROUNDS: u64 = 3;
-/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least this many rounds. Such a fix
-/// can shift every later event in one direction, whatever the seed.
+/// The minimum number of rerun pairs with added network jitter ([`Timing::Delays`]), for a candidate fix that changes
+/// the run from its start. Such a fix can make all later events earlier or later, whatever the seed.
 const LEAST_DELAYS: u64 = 8;
-/// After this many rounds of reruns, the test of a fix stops early if the failure recurs too rarely to reach the
-/// required count.
+/// The number of rerun rounds after which the test of a candidate fix may give up. It gives up if the failure recurs
+/// too rarely to confirm the fix.
 const PATIENT_ROUNDS: u64 = 8;
 /// The maximum number of rounds (pairs of reruns with and without the fix) for each kind of [`Timing`] change.
 const MOST_ROUNDS: u64 = 48;
-/// The jitter that [`Timing::Delays`] adds to every network link, by round of reruns. Generated scenarios have the same
-/// amounts.
+/// The amounts of jitter that reruns with [`Timing::Delays`] add to every network link, one amount per round. Generated
+/// scenarios use the same amounts.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
-/// [`Timing::Delays`] starts this long before the point at which the fix first changes the run.
+/// The added network jitter of [`Timing::Delays`] starts this long before the runs with and without the fix diverge.
 const LEAD: Micros = Micros::from_millis(1_000);
 
-/// The latency that is added between one broker and the controllers: as long as a fetch of the metadata log may wait.
+/// The latency that is added between one broker and the controllers to delay the broker's metadata. It equals the
+/// maximum wait time of a metadata fetch.
 const METADATA_DELAY: Micros = Micros::from_millis(500);
 /// The maximum number of brokers whose metadata is delayed, one broker per run.
 const LATE_BROKERS: usize = 5;
@@ -56,11 +58,11 @@ const LATE_BROKERS: usize = 5;
 /// A way to change the timing of a run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Timing {
-    /// Different network latencies from the point at which the fix first changes the run. This repeats a rare race
-    /// whose preconditions the run has already reached.
+    /// Reruns use different network latencies from the point at which the runs with and without the fix diverge. The
+    /// run has already reached the preconditions of a rare race at that point, so the race is likely to recur.
     Latencies,
-    /// Much more network jitter, from shortly before the fix first changes the run. This makes the failure recur if the
-    /// fix only shortens the window of a race.
+    /// Reruns get much more network jitter, starting shortly before the runs with and without the fix diverge. If the
+    /// fix only makes a race less likely, the failure then recurs.
     Delays,
     /// Another seed for the whole run.
     Seed,
@@ -71,7 +73,8 @@ pub(super) enum Timing {
 pub(super) struct Variation {
     timing: Timing,
     round: u64,
-    /// After how many events the timing changes; `None` if it differs from the start.
+    /// The number of simulation events after which the timing of the rerun changes. `None` if the timing differs from
+    /// the start.
     after: Option<u64>,
 }
 
@@ -86,8 +89,8 @@ pub(crate) struct Support {
     pub without_fix: usize,
     /// How often the failure recurred with the fix.
     pub with_fix: usize,
-    /// Sentences that describe the evidence in the failing run for each known flaw. Flaws that are modelled as a value
-    /// of a release rule need none.
+    /// For each known flaw that the fix prevents, a sentence that says how the flaw showed in the failing run. A flaw
+    /// that is modelled as a value of a release-dependent rule has no sentence.
     pub evidence: Vec<String>,
 }
 
@@ -110,7 +113,8 @@ const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
 impl Search<'_> {
-    /// Returns the events of the fixed test case, up to the first one whose time differs from the failing run.
+    /// Runs the test case with the fix, and returns its events up to the first one whose time differs from the failing
+    /// run.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
         fixed.watched(self.budget, &mut |world: &World| {
@@ -123,7 +127,8 @@ impl Search<'_> {
         common
     }
 
-    /// Tests a fix that makes the failing run pass. `all_fixes` returns the test case with every known fix applied.
+    /// Checks with reruns under different timing that a candidate fix really prevents the failure. `all_fixes` returns
+    /// the test case with every known fix applied.
     pub(super) fn test(&self, cure: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
         let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
         let fixed = cure.given_to(self.base)?;
@@ -140,7 +145,7 @@ impl Search<'_> {
         let (mut pairs, mut untried) = (0, Vec::new());
         for round in 0..MOST_ROUNDS {
             for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
-                // Later rounds are spent on the kinds of timing with which the failure is known to recur.
+                // Spend the remaining reruns on those kinds of timing change that have already reproduced the failure.
                 let recurs = without_fix.contains(&timing) || with_fix.contains(&timing);
                 if round < LEAST_ROUNDS || recurs || without_fix.is_empty() {
                     let after = pair.forks(timing).as_ref().map(|forks| forks[WITHOUT_FIX].world.events());
@@ -191,7 +196,8 @@ impl Search<'_> {
         None
     }
 
-    /// Whether the failure recurs with a fix, and with all other fixes too, if one broker gets its metadata late.
+    /// Reruns the test case with the fix while one broker gets its metadata late. Returns whether the failure recurs,
+    /// and still recurs when all other known fixes are applied too.
     fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
         let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
         let before_first_step = |case: &Case| {
@@ -212,8 +218,9 @@ impl Search<'_> {
         brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
     }
 
-    /// Saves the simulation state of both runs, with and without the fix, after their last common event, or else before
-    /// the step that is running at that point. Returns `None` if the runs diverge during cluster startup.
+    /// Saves the simulation states of the runs with and without the fix, just after the last event that they have in
+    /// common. If that is not possible, saves them before the step that is running at that event. Returns `None` if the
+    /// runs diverge during cluster startup.
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
@@ -259,7 +266,7 @@ impl Pair<'_> {
 }
 
 impl Variation {
-    /// Returns the seed for this change of timing. The result is never 0, the seed without jitter.
+    /// Returns the seed for a rerun with changed timing. The result is never 0, because seed 0 disables network jitter.
     fn seed(self, case: &Case) -> u64 {
         case.seed.wrapping_add(1 + self.round).max(1)
     }
@@ -272,7 +279,8 @@ impl Variation {
 /// Returns a copy of the test case whose timing differs from the start of the run.
 fn varied(case: &Case, variation: Variation) -> Case {
     let (seed, more) = match variation.timing {
-        // Random latencies depend on the send time, so a few microseconds change all of them and no other random value.
+        // The random latency of a message depends on its send time. A shift of a few microseconds therefore changes all
+        // latencies, and leaves all other random values unchanged.
         Timing::Latencies if case.seed != 0 => (case.seed, Micros(10 * (1 + variation.round))),
         Timing::Latencies => (variation.seed(case) + MOST_ROUNDS, Micros::ZERO),
         Timing::Delays => (variation.seed(case), variation.jitter()),

@@ -44,14 +44,16 @@ impl Cause {
     pub fn about(&self) -> &'static str {
         match self {
             Cause::Rule(change) => change.value_before().about,
-            Cause::Release(_) => "A change in this Kafka release that is not modelled as a release rule.",
+            Cause::Release(_) => {
+                "A change in this Kafka release that Trial does not model as a release-dependent rule."
+            }
             Cause::Known(name) => known(name).about,
         }
     }
 }
 
 fn known(name: &str) -> &'static Known {
-    Known::named(name).expect("a cause is a known flaw")
+    Known::named(name).expect("the name is in the list of known flaws")
 }
 
 impl fmt::Display for Cause {
@@ -67,8 +69,9 @@ pub struct FixingChanges {
     pub rules: Vec<Change>,
     /// The known Kafka flaws that the fix prevents.
     pub known: Vec<&'static Known>,
-    /// A later Kafka release in which the test case passes. `rules` then lists the release rules that make it pass
-    /// there. If `rules` is empty, the fix is another change in that release, such as the default of a setting.
+    /// A later Kafka release in which the test case passes. `rules` then lists the behaviour changes that make it pass
+    /// in that release. If `rules` is empty, the fix is another change in that release, such as the default of a
+    /// setting.
     pub release: Option<Release>,
 }
 
@@ -97,7 +100,8 @@ impl FixingChanges {
         Some(case)
     }
 
-    /// Returns the failure causes (release rules and known flaws) that this fix removes, sorted.
+    /// Returns the causes of failure that this fix removes, sorted. Each is a release-dependent behaviour, a release or
+    /// a known flaw.
     pub fn causes(&self) -> Vec<Cause> {
         let mut causes: Vec<Cause> = self.rules.iter().cloned().map(Cause::Rule).collect();
         if let (Some(release), true) = (self.release, self.rules.is_empty()) {
@@ -114,7 +118,7 @@ impl fmt::Display for FixingChanges {
         let FixingChanges { rules, known, release } = self;
         let mut parts: Vec<String> = rules.iter().map(Change::to_string).collect();
         if let (Some(release), true) = (release, rules.is_empty()) {
-            parts.push(format!("a change in {release} that is not a rule"));
+            parts.push(format!("a change in Kafka {release} that is not modelled as a rule"));
         }
         parts.extend(
             known.iter().map(|known| format!("the known flaw {} ({}) prevented", known.name, known.source)),
@@ -172,7 +176,9 @@ impl fmt::Display for Reason {
                 }
                 cure.known.iter().try_for_each(|known| write!(f, "; see {}", known.link()))
             }
-            Reason::Unattributed(Some(why)) => write!(f, "{NO_CAUSE}; the last copy was removed by {why}"),
+            Reason::Unattributed(Some(why)) => {
+                write!(f, "{NO_CAUSE}; the record's last copy was removed by {why}")
+            }
             Reason::Unattributed(None) => f.write_str(NO_CAUSE),
         }
     }

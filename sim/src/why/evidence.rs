@@ -23,14 +23,15 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The observation that shows that a known flaw was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evidence {
-    /// The flaw is modelled as one value of a release-dependent rule. The evidence is the point at which that value
-    /// changes the run, which [`super::confirm`] finds.
+    /// The flaw is modelled as one value of a release-dependent rule. The evidence is that the run diverges when the
+    /// rule has another value; [`super::confirm`] finds the point at which it diverges.
     Decision,
     /// A replica lost a committed record in a power failure.
     CommittedRecordLost,
     /// A controller restarted without metadata that was committed.
     MetadataLost,
-    /// A controller on a strict file system restarted without its metadata log and its epoch.
+    /// A controller restarted without its metadata log and its quorum epoch, on a file system that loses unflushed
+    /// directory entries.
     MetadataDirectoryLost,
     /// A request of a transaction was still in the network when that transaction had ended.
     LateRequest,
@@ -92,8 +93,9 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Calls `look` after every event and returns its first `Some`. A violation can also occur in a step, such as a
-    /// restart. That state is first visible after the next event, so `look` is called then too.
+    /// Calls `look` after every event of the failing run, and returns its first `Some`. `look` is also called for the
+    /// first event after the violation. This is needed if a scenario step, such as a restart, caused the violation,
+    /// because the step's effect is not visible earlier.
     fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
         self.case.watched(self.budget, &mut |world: &World| {
@@ -120,7 +122,7 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
         let batch = drop.batch;
         let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
             || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
-        // A log that has lost a record has lost all later ones too, or is given other records at their offsets.
+        // A log that loses a record also loses all later records, or gets different records at their offsets.
         let is_related = missing.is_none_or(|missing| {
             missing.partition == ghost.partition && batch.base_offset <= missing.offset
         });
@@ -151,8 +153,8 @@ fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> 
     })
 }
 
-/// Searches for a controller that restarted without committed metadata. `counts` is called with the controller just
-/// after its restart, and returns whether the loss is evidence.
+/// Searches the failing run for a controller that restarted without committed metadata. The callback `counts` inspects
+/// the controller just after its restart, and returns whether this loss is evidence of the flaw.
 fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
     let mut committed = Offset::ZERO;
     // For each controller: the incarnation that was seen last, and its log end offset.
@@ -217,7 +219,7 @@ fn repeated_marker(world: &World) -> Option<String> {
     });
     let ((producer, partition), at) = (repeated?, world.now().millis());
     Some(format!(
-        "At {at} ms two markers of producer id {producer} were on their way to {partition} together."
+        "At {at} ms two transaction markers of producer id {producer} were in flight to {partition} at the same time."
     ))
 }
 

@@ -20,9 +20,9 @@ impl Known {
     /// Returns sentences that describe the flaw, say which clusters do not have it, and link to its evidence.
     pub(crate) fn sentences(&self) -> Vec<String> {
         let end = match self.end {
-            End::Never => "The newest release that Trial simulates has it.".to_owned(),
-            End::KRaft => "Clusters with KRaft do not have it.".to_owned(),
-            End::In(release) => format!("New clusters with KRaft do not have it from {release} on."),
+            End::Never => "The newest release that Trial simulates has this flaw.".to_owned(),
+            End::KRaft => "Clusters with KRaft do not have this flaw.".to_owned(),
+            End::In(release) => format!("New clusters with KRaft do not have this flaw from {release} on."),
         };
         vec![
             format!("Known flaw {} ({}): {} {end}", self.name, self.source, self.about),
@@ -37,14 +37,17 @@ pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<S
         (Reason::MendedBy(cure), _) => of_cure(cure, here),
         (Reason::Unattributed(last_copy), failure) => {
             let first = match failure {
-                Failure::Loses(loss) => format!("No flaw was found: {} allows this loss.", loss.name()),
+                Failure::Loses(loss) => {
+                    format!("No flaw was found: {} allows this loss of records.", loss.name())
+                }
                 Failure::Violates(_) => {
                     "No cause was found. This may be a bug in Trial, or follow from the settings and \
                                          steps of the scenario."
                         .to_owned()
                 }
             };
-            let last_copy = last_copy.iter().map(|why| format!("The last copy was removed by {why}."));
+            let last_copy =
+                last_copy.iter().map(|why| format!("The record's last copy was removed by {why}."));
             [first].into_iter().chain(last_copy).collect()
         }
     }
@@ -56,11 +59,11 @@ fn of_cure(cure: &FixingChanges, here: &str) -> Vec<String> {
         let Change { rule, from, to, source, since } = change;
         all.push(format!("Fixed in {since} ({source}) by a change of the rule {rule}."));
         all.push(format!("The rule decides: {}", change.question()));
-        all.push(format!("Its decision in {here} ({from}): {}", change.value_before().about.trim()));
-        all.push(format!("Its decision since {since} ({to}): {}", change.value().about.trim()));
+        all.push(format!("Behaviour in {here} ({from}): {}", change.value_before().about.trim()));
+        all.push(format!("Behaviour since {since} ({to}): {}", change.value().about.trim()));
     }
     if let (Some(release), true) = (cure.release, cure.rules.is_empty()) {
-        all.push(format!("The failure does not occur in {release}. No single rule explains the difference."));
+        all.push(format!("The failure does not occur in {release}. No single release-dependent rule explains the difference."));
     }
     all.extend(cure.known.iter().flat_map(|known| known.sentences()));
     all

@@ -18,7 +18,8 @@ pub const BUDGET: Budget = Budget { events: 400_000, time: Micros(900_000_000), 
 
 /// The failure name of a trial that reaches its limit on events, time or memory.
 pub const NEVER_ENDS: &str = "never-ends";
-/// The failure name of a trial that loses records which it must keep, without violating any property.
+/// The failure name of a trial that loses records although no setting or fault allows that, and that violates no
+/// checked property.
 pub const UNDECLARED_LOSS: &str = "undeclared-loss";
 
 /// One way in which a run fails.
@@ -43,8 +44,12 @@ impl Failure {
             return Ok(Failure::Violates(property.name));
         }
         let why = match name {
-            UNDECLARED_LOSS => "such a run violates no property, and no declaration allows its loss",
-            NEVER_ENDS => "such a run exhausts its budget without violating a property",
+            UNDECLARED_LOSS => {
+                "such a run violates no property, but loses records although no setting or fault allows that"
+            }
+            NEVER_ENDS => {
+                "such a run reaches its limit on events, time or memory without violating a property"
+            }
             _ => {
                 let losses = DeclaredLoss::ALL.map(DeclaredLoss::name);
                 let known = PROPERTIES.iter().map(|property| property.name).chain(losses);
@@ -53,7 +58,7 @@ impl Failure {
         };
         Err(Problem::new(format!("`{name}` can be explored and replayed, but not shrunk or explained"))
             .help(why)
-            .help("`trial replay` prints the story of the run"))
+            .help("`trial replay` prints the events of the run"))
     }
 
     /// Returns the name of the violated property or of the allowed kind of record loss.
@@ -145,7 +150,10 @@ impl fmt::Display for Failure {
 /// Ties follow the order of the properties.
 fn strength(failure: &Failure) -> (u8, usize) {
     let Failure::Violates(name) = failure else { return (4, 0) };
-    let info = PROPERTIES.iter().find(|property| property.name == *name).expect("properties are listed");
+    let info = PROPERTIES
+        .iter()
+        .find(|property| property.name == *name)
+        .expect("every violated property is in the list of properties");
     let class = match (info.name, info.kind) {
         ("acked-durable", _) => 0,
         ("log-matching" | "consistent-read" | "no-silent-gap", _) => 1,
@@ -155,8 +163,8 @@ fn strength(failure: &Failure) -> (u8, usize) {
     (class, info.number)
 }
 
-/// Sorts the failure names of a trial, the most severe first. Of the names that are not properties, `undeclared-loss`
-/// (a record loss that nothing allows) comes first and the others last.
+/// Sorts the failure names of a trial, the most severe first. `undeclared-loss` (a record loss that nothing allows)
+/// sorts before all property names. Other names that are not properties, such as `never-ends`, sort last.
 pub fn strongest_first(names: &[&'static str]) -> Vec<&'static str> {
     let mut names = names.to_vec();
     names.sort_by_key(|name| match PROPERTIES.iter().any(|property| property.name == *name) {

@@ -51,8 +51,8 @@ pub enum End {
 }
 
 impl End {
-    /// Returns the subject for a sentence that continues with "fixes it", such as "no release" or "no release with
-    /// ZooKeeper".
+    /// Returns the words that say which releases fail to fix a known flaw: "no release" or "no release with ZooKeeper".
+    /// The caller appends "fixes it".
     pub fn nobody(self) -> &'static str {
         match self {
             End::Never => "no release",
@@ -107,9 +107,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "reelected-leader",
         source: "KAFKA-2721",
-        about: "A leader that is elected again, and has missed that another broker led in between, keeps the log end \
-                offsets of followers that have truncated since. Its high watermark passes records that they do not \
-                have.",
+        about: "A leader is elected again without having learned that another broker led in between. It \
+             keeps the old log end offsets of followers that have truncated in the meantime, so its high \
+             watermark passes records that they do not have.",
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -225,8 +225,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "last-leader",
         source: "KIP-966",
-        about: "If none of the replicas that were in sync has shut down cleanly, none is eligible, and the last \
-                leader is elected again. It may have lost its page cache while another replica has every record.",
+        about: "If none of the replicas that were in sync has shut down cleanly, there is no eligible \
+             leader replica, and the last known leader is elected again. That broker may have lost its \
+             page cache while another replica has every record.",
         end: End::Never,
         subject: Subject::Controlling,
         evidence: Evidence::CommittedRecordLost,
@@ -371,8 +372,8 @@ impl Known {
     }
 }
 
-/// Makes every broker whose machine loses power write back its page cache just before. The times of all earlier events
-/// stay the same, and no process behaves differently.
+/// Changes the test case so that each broker flushes its page cache just before its machine loses power. The times of
+/// all earlier events stay the same, and no process behaves differently.
 ///
 /// This change also hides any bug that appears only if a log lost its unflushed tail, such as a recovery that accepts a
 /// partial record. A bug that truncates a log which has lost nothing remains visible.
@@ -421,9 +422,9 @@ fn is_controller(role: &Role) -> bool {
     }
 }
 
-/// Overrides a release-dependent rule with a value that no release, or only an older one, has. Returns `None` if the
-/// rule already has that value. The only unrelated failures that the override can hide are those that depend on the
-/// timing it changes.
+/// Sets a release-dependent rule of the test case to a value that prevents a known flaw. No Kafka release has that
+/// value, or only an older one does. Returns `None` if the rule already has the value. The change can hide an unrelated
+/// failure only by changing the timing of the run.
 fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
@@ -436,16 +437,16 @@ fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     if has_quorum(case) { with_rule(case, rule, value) } else { None }
 }
 
-/// Removes the steps that wipe a controller's disk. This also hides failures that depend on a controller fetching the
-/// whole log again.
+/// Removes the steps that wipe a controller's disk from a test case. As a side effect, this prevents failures that
+/// depend on a controller fetching the whole log again.
 fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. This also hides other
-/// failures that depend on those steps.
+/// Removes the steps for which `is_removed` is true from a test case, or returns `None` if there are none. As a side
+/// effect, this prevents unrelated failures that depend on those steps.
 fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
     let steps = replace_steps(&case.plan.steps, &mut |step| {
         Vec::from_iter((!is_removed(step)).then(|| step.clone()))
@@ -453,8 +454,8 @@ fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// If a step sets `max.message.bytes`, limits producers without retries to one request in flight. This also hides
-/// failures that depend on the times at which those producers send.
+/// If a step of the test case sets `max.message.bytes`, limits producers without retries to one request in flight. As a
+/// side effect, this may prevent failures that depend on when those producers send.
 fn with_one_in_flight(case: &Case) -> Option<Case> {
     let limits =
         |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
@@ -528,8 +529,8 @@ fn can_time_out(settings: &Table<Setting>) -> bool {
     settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != LONG_TIMEOUTS.0)
 }
 
-/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks. This
-/// also hides other failures that depend on a producer timing out.
+/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks. As a
+/// side effect, this prevents unrelated failures that depend on a producer timing out.
 fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     let has_delivery =
@@ -548,8 +549,8 @@ fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     (count > 0).then(|| Case { plan, ..case.clone() })
 }
 
-/// Gives brokers a very long request timeout, so that coordinators do not resend transaction markers. This also hides
-/// other failures that depend on a broker or controller timing out.
+/// Gives brokers a very long request timeout, so that coordinators do not resend transaction markers. As a side effect,
+/// this prevents unrelated failures that depend on a broker or controller timing out.
 fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     let mut plan = with_transactions(case)?.plan.clone();
     if !can_time_out(&plan.cluster.settings) {

@@ -19,8 +19,8 @@ impl Attribution {
     }
 }
 
-/// Returns the causes of a trial whose failures are named in `fails_by`, to distinguish known flaws from other causes.
-/// Returns `None` without searching if the rules of the newest release fix the trial.
+/// Finds the causes of a trial's failures (`fails_by`), so that known flaws can be told from other causes. Returns
+/// `None` without searching if the trial passes with the behaviour of the newest Kafka release.
 pub fn unless_fixed(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
     let changes = later(case);
     if !changes.is_empty() && holds(&case.with(&overrides(&up_to_date(case, &changes))), fails_by, judge) {

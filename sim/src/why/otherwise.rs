@@ -33,7 +33,7 @@ pub struct Spared {
     pub breaks: Option<bool>,
 }
 
-/// Reruns the test case once with each rule value of a later release.
+/// Reruns the test case once for each behaviour that a later Kafka release changes, with only that change applied.
 pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
     let changes = later(case);
     let breaks =
@@ -41,7 +41,7 @@ pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: 
     changes.into_iter().zip(breaks).map(|(change, breaks)| Ruled { change, breaks }).collect()
 }
 
-/// Reruns the test case once without each step, except for steps that let time pass.
+/// Reruns the test case once for each step, with that step removed. Steps that only let time pass are never removed.
 pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();

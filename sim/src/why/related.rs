@@ -33,7 +33,8 @@ const OF_QUORUM: &[&str] =
 const OF_GROUP: &[&str] =
     &["MemberRemoved", "RebalanceBegan", "GenerationBegan", "DealsOut", "PollTimedOut", "Waits"];
 
-/// How many recorded events an explanation selects about one subject, such as a partition or a group.
+/// The maximum number of recorded events about one subject, such as a partition or a group, that the explanation of a
+/// failure includes.
 const MOST: usize = 5;
 
 /// Returns the indexes of the run's recorded events (`entries`) that show the state behind a violation. If the

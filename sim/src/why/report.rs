@@ -24,7 +24,8 @@ pub struct Why {
     pub reason: Reason,
     /// The events that led to the failure.
     pub slice: Slice,
-    /// The result of rerunning the test case with each rule value of a later release.
+    /// The results of rerunning the test case with each behaviour change of a later Kafka release, one change at a
+    /// time.
     pub rules: Vec<Ruled>,
     /// The result of rerunning the test case without each step.
     pub steps: Vec<Spared>,
@@ -42,7 +43,8 @@ const ROWS: usize = 4;
 const NEEDLESS: usize = 6;
 /// The maximum number of steps that the report lists as needed for the failure.
 const NEEDED: usize = 14;
-/// The maximum number of changed release rules, other than the confirmed fix, that the report names in one list.
+/// The maximum number of behaviour changes of later releases that the report names in one list, not counting the
+/// confirmed fix.
 const OTHER_FIXES: usize = 6;
 
 /// Formats the report as text.
@@ -55,7 +57,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     let mut lines = vec![
         format!("{} in {}, seed {}", why.failure, why.case.release, why.case.seed),
         String::new(),
-        "What led to it".to_owned(),
+        "What led to the failure".to_owned(),
     ];
     let width = why.slice.told.iter().map(|told| told.who.chars().count()).max().unwrap_or(0);
     lines.extend(why.slice.told.iter().map(|told| line(told, width)));
@@ -96,12 +98,12 @@ fn line(told: &Told, width: usize) -> String {
 fn test_in_words(support: &Support) -> Vec<String> {
     let Support { same_until, pairs, without_fix, with_fix, evidence } = support;
     let with_fix = match with_fix {
-        0 => "in none with it".to_owned(),
-        some => format!("in {some} with it, which may have another cause"),
+        0 => "in none with the fix".to_owned(),
+        some => format!("in {some} with the fix, where the failure may have another cause"),
     };
     let test = format!(
-        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and network delays, \
-         the failure recurs in {without_fix} without the fix, and {with_fix}.",
+        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and \
+             network delays, the failure recurs in {without_fix} without the fix, and {with_fix}.",
         same_until.millis()
     );
     evidence.iter().map(|sentence| format!("In this run: {sentence}")).chain([test]).collect()
@@ -110,7 +112,7 @@ fn test_in_words(support: &Support) -> Vec<String> {
 fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let preventing: Vec<&Ruled> = why.rules.iter().filter(|ruled| ruled.breaks == Some(false)).collect();
     if let Some(cure) = why.reason.cure() {
-        lines.extend(indented(&format!("with {cure} it holds")));
+        lines.extend(indented(&format!("with {cure} the run holds")));
     }
     let others =
         preventing.iter().map(|ruled| &ruled.change).filter(|change| !why.reason.changes().contains(change));
@@ -119,7 +121,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let more = others.split_off(others.len().min(OTHER_FIXES)).len();
         let more = if more > 0 { format!(" or {more} more") } else { String::new() };
         lines.extend(indented(&format!(
-            "this one run passes with {}{more}; that does not show a cause, since a rule also changes the timing",
+            "this one run passes with {}{more}; that does not show a cause, because changing a rule \
+                 also changes the timing",
             others.join(", ")
         )));
     }
@@ -135,7 +138,7 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let some = unique.join(", ");
         lines.extend(indented(&format!(
-            "  with any other single rule of a later release it still fails: {some}{more}"
+            "  with any other single change of a later release the run still fails: {some}{more}"
         )));
     }
     let all = |breaks: Option<bool>| {
@@ -155,28 +158,28 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let needed = all(Some(false));
     if needed.len() > NEEDED {
         lines.extend(indented(&format!(
-            "without any one of {} steps it holds: many of them may only change the timing. `trial \
-                 shrink` removes such steps",
+            "without any one of {} steps the run holds: many of them may only change the timing. \
+                 `trial shrink` removes such steps",
             needed.len()
         )));
     } else {
-        lines.extend(needed.iter().flat_map(|step| indented(&format!("without {step} it holds"))));
+        lines.extend(needed.iter().flat_map(|step| indented(&format!("without {step} the run holds"))));
     }
     for step in all(None) {
-        lines.extend(indented(&format!("without {step} it cannot be run")));
+        lines.extend(indented(&format!("without {step} the scenario cannot be run")));
     }
     let needless = all(Some(true));
     match &needless[..] {
         [] => {}
-        [step] => lines.extend(indented(&format!("without {step} it still fails"))),
+        [step] => lines.extend(indented(&format!("without {step} the run still fails"))),
         [.., last] if needless.len() <= NEEDLESS => {
             let others = needless[..needless.len() - 1].join(", ");
-            lines.extend(indented(&format!("without {others} or {last} it still fails")));
+            lines.extend(indented(&format!("without {others} or {last} the run still fails")));
         }
         _ => {
             let count = needless.len();
             lines.extend(indented(&format!(
-                "without any one of {count} other steps it still fails, but not without all of \
+                "without any one of {count} other steps the run still fails, but not without all of \
                      them: one step can have the same effect as another. Run `trial shrink` first to \
                      keep only the steps that are needed"
             )));
@@ -192,7 +195,7 @@ fn indented(text: &str) -> Vec<String> {
 
 /// Formats a step briefly, with the verb and arguments from its scenario file.
 fn in_words(step: &Step) -> String {
-    let value = serde_json::to_value(step).expect("a step is JSON");
+    let value = serde_json::to_value(step).expect("a step serializes to JSON");
     let entry = value.as_object().and_then(|entries| entries.iter().next());
     match entry {
         Some((verb, Value::String(of))) => format!("`{verb} {of}`"),
@@ -213,7 +216,7 @@ fn plot(why: &Why) -> Vec<String> {
         chances.len()
     )];
     let every = chances.len().div_ceil(COLUMNS).max(1);
-    // If several points share a column, plot the highest.
+    // If several points in time share a column of the chart, plot the highest probability.
     let columns: Vec<u32> =
         chances.chunks(every).map(|chunk| chunk.iter().map(Chance::percent).max().unwrap_or(0)).collect();
     // A probability that is always 100 % needs only one line.
@@ -242,7 +245,7 @@ fn plot(why: &Why) -> Vec<String> {
             let (before, chance) = (&chances[place - 1], &chances[place]);
             let step = why.case.plan.steps.get(chance.step).map_or(String::new(), in_words);
             format!(
-                "  The failure was decided between {} and {} ms, in step {} {step}: {from} % before, {to} % after.",
+                "  The failure was decided between {} and {} ms, in step {} {step}: its probability rose from {from} % to {to} %.",
                 before.at.millis(),
                 chance.at.millis(),
                 chance.step + 1

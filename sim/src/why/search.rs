@@ -28,23 +28,24 @@ use std::cell::{OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// How many other seeds with the same failure are used to reduce a set of fixes to those that are needed to prevent the
-/// failure.
+/// When a candidate fix has several parts, each part is removed in turn to see whether it is needed. This is the number
+/// of other failing seeds that are rerun for that check.
 pub const ALIKE: usize = 3;
 /// How many other seeds are tried in order to find seeds with the same failure.
 pub const NEIGHBOURS: u64 = 16;
-/// If the failure occurs with none of the first this many other seeds, the remaining seeds are not tried.
+/// The search for other seeds with the same failure gives up after this many seeds if none of them has the failure.
 const FIRST_NEIGHBOURS: u64 = 5;
 
-/// The maximum number of later releases, and of combinations of fixes, that are tested under other timings after they
-/// have made the failing run pass.
+/// The maximum number of later releases, and of combinations of fixes, that are rerun with different timing to confirm
+/// that they prevent the failure.
 const MOST_TESTED: usize = 3;
 
-/// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR,
-/// and groups have rebalanced.
+/// The time within which the consequences of a fault appear. By then sessions have expired, lagging replicas have left
+/// the ISR, and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
-/// A run with different timing counts as having the same failure if the failure occurs at most this much later.
+/// A rerun with different timing reproduces a failure only if the failure occurs at most this much later than in the
+/// original run.
 const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 
 /// A function that returns the names of a run's failures.
@@ -124,9 +125,9 @@ impl<'a> Search<'a> {
         Some((self.judge)(&gone.result))
     }
 
-    /// Runs a test case until it has the most severe failure or cannot have it any more, and returns its failure names.
-    /// With `from`, the run starts from that saved state with that seed. A run counts as passing once it has gone
-    /// `longer` beyond the time of the original failure without failing.
+    /// Runs a test case until it is clear whether the failure under investigation occurs, and returns the names of the
+    /// run's failures. If `from` is given, the run starts from that saved state with that seed. The run counts as
+    /// passing if it has not failed by the time of the original failure plus `longer`.
     fn run_until_decided(
         &self,
         case: &Case,
@@ -176,8 +177,9 @@ impl<'a> Search<'a> {
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// Searches the failing run for evidence of a known flaw. Returns `None` if the evidence is missing, and
-    /// `Some(None)` if the flaw is modelled as a value of a release rule and needs no sentence of evidence.
+    /// Searches the failing run for evidence of a known flaw, and returns a sentence that describes it. Returns `None`
+    /// if there is no evidence. Returns `Some(None)` if the flaw needs no evidence, because it is modelled as a value
+    /// of a release-dependent rule.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         match known.evidence {
             Evidence::Decision => Some(None),
@@ -185,8 +187,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Tests a fix that makes the failing run pass. Returns the evidence that it removes the cause, or `None` if the
-    /// test fails.
+    /// Reruns the test case under different timing to confirm that a candidate fix prevents the failure. Returns the
+    /// results of the reruns, or `None` if the fix is not confirmed.
     pub(crate) fn support(&self, cure: &FixingChanges) -> Option<Support> {
         if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
             return support.clone();
@@ -235,19 +237,20 @@ impl<'a> Search<'a> {
         };
         let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
         if changes.is_empty() || !self.holds(newest) {
-            // A rule change of a later release may bring back a failure that a change of an earlier release prevents.
+            // A behaviour change in one release may prevent the failure, and a change in a later release may bring it
+            // back.
             let each_rule =
                 || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
-        // With KRaft, many release rules change the timing of the whole run, so the first release in which the run
-        // passes says little about the cause.
+        // With KRaft, many behaviour changes between releases shift the timing of the whole run. The first release in
+        // which the run passes therefore says little about the cause.
         if has_quorum(self.base) {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
         }
-        // Whatever the seed, a faster or slower client can change whether a delayed request arrives during the
-        // transaction that it would corrupt.
+        // A behaviour change that only makes a client faster or slower can hide a transaction bug for every seed. The
+        // client's speed decides whether a delayed request arrives during the transaction that it would corrupt.
         if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
@@ -273,8 +276,8 @@ impl<'a> Search<'a> {
         Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
     }
 
-    /// Searches for a fix that prevents several known flaws, or combines a known flaw with changes of release rules.
-    /// Then searches for a later release that fixes the test case as a whole.
+    /// Searches for a fix that prevents several known flaws, or that combines a known flaw with behaviour changes of
+    /// later releases. If there is none, searches for a later Kafka release in which the test case passes.
     fn by_several_flaws(
         &self,
         changes: &[Change],
@@ -290,8 +293,8 @@ impl<'a> Search<'a> {
                 return Some(cure);
             }
         }
-        // The later value of a release rule may need message fields that only the later release has, so try whole
-        // releases.
+        // A behaviour of a later release may need message fields that only that release has. So also rerun the test
+        // case on each later release as a whole.
         let releases = rungs(self.base)
             .skip(1)
             .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
@@ -303,9 +306,9 @@ impl<'a> Search<'a> {
         Some(self.with_deciding_rules(cure, changes))
     }
 
-    /// Attributes a transform result that is committed twice to KIP-447, if the failure disappears in the release that
-    /// introduced that KIP. No override of a release rule prevents the failure by itself, because the fix needs new
-    /// messages.
+    /// Names KIP-447 as the cause if a consume-transform-produce application commits a result twice, and the failure
+    /// disappears in the release that introduced that KIP. This is a special case because the fix needs new message
+    /// versions, so overriding a release-dependent rule alone does not prevent the failure.
     fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
@@ -316,8 +319,8 @@ impl<'a> Search<'a> {
             .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
-    /// Finds by bisection the first change of a release rule, in release order, that makes the test case pass when
-    /// applied together with all earlier changes.
+    /// Finds the behaviour change at which the test case starts to pass when the changes of later releases are applied
+    /// cumulatively, in release order. Uses bisection.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -330,8 +333,9 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// Returns the changes of release rules that each make the failing run pass alone, in release order. `with` adds
-    /// other fixes to each. A group of changes with which the run still fails is not searched further.
+    /// Returns the behaviour changes of later releases that each make the failing run pass without the others, in
+    /// release order. The callback `with` adds further fixes to each attempt. Changes are tried in groups, and a group
+    /// is skipped if the run still fails with all of its changes.
     fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
@@ -346,8 +350,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the confirmed fix that leaves the run unchanged for longest. Every fix in `cures` makes the failing run
-    /// pass.
+    /// Chooses among candidate fixes that all make the failing run pass. Of those that reruns confirm, returns the one
+    /// whose run diverges latest from the failing run.
     fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
             |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
@@ -355,8 +359,9 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// Searches for a Kafka release that prevents the failure although it is older than the newest rule change in
-    /// `several`. That happens if one of the release's rules takes effect only with that release's message versions.
+    /// `several` is a fix that needs several behaviour changes. Searches for a simpler explanation: a Kafka release
+    /// that is older than the newest of those changes and already prevents the failure. Such a release exists if one of
+    /// its behaviours takes effect only with its own message versions.
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
@@ -367,8 +372,8 @@ impl<'a> Search<'a> {
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
-    /// Reduces a fix to the parts that are needed to prevent the failure. Returns `None` unless those parts together
-    /// also prevent the failure under other timings.
+    /// Removes from a combination of fixes those that are not needed to prevent the failure. Returns `None` if the
+    /// remaining fixes do not also prevent the failure in reruns with different timing.
     fn needed(&self, cure: FixingChanges) -> Option<FixingChanges> {
         if !self.holds(&cure) {
             return None;
@@ -377,31 +382,32 @@ impl<'a> Search<'a> {
         if few != cure && self.is_confirmed(&few) {
             return Some(few);
         }
-        // The quick check with a few seeds has dropped either a part of the fix that other runs need, or no part at
-        // all. Reduce the fix again with the full confirmation test.
+        // The first attempt to drop unneeded changes from the fix used only a few seeds. It either dropped nothing, or
+        // dropped a change that is needed. Start again, and confirm each removal with reruns under different timing.
         self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// For a fix that consists of running a later release, adds the release rules that are responsible: those whose old
-    /// value makes the test case fail in that release too.
+    /// Takes a fix that consists of upgrading to a later Kafka release, and adds the behaviour changes that explain it.
+    /// A change is added if reverting it makes the test case fail in that later release too.
     fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
-        let values = Rules::of(cure.release.expect("the fix is a release")).values();
-        let fixed = cure.given_to(self.base).expect("the fix was tested");
+        let values = Rules::of(cure.release.expect("this fix consists of a later Kafka release")).values();
+        let fixed = cure.given_to(self.base).expect("the fix has already been applied to this test case");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
         let with_rules =
             FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
-        // Overriding rules with the values that the release already has changes nothing, so both fixes give the same
-        // test case.
+        // The added rule overrides only repeat the values that the later release already has. The test case is
+        // therefore the same with and without them.
         let support = self.support(&cure);
         self.tested.borrow_mut().push((with_rules.clone(), support));
         with_rules
     }
 }
 
-/// Removes parts of a fix for as long as the remaining parts still prevent the failure (`is_enough`).
+/// Removes changes from a combination of fixes, as long as the remaining changes still prevent the failure
+/// (`is_enough`).
 fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
     let mut size = cure.rules.len().div_ceil(2).max(1);
     loop {

@@ -39,7 +39,8 @@ const ROUTINE: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "
 /// The kinds of recorded events that report a change of a partition's leader.
 const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
 
-/// If the explanation of a failure is too long, it keeps only this many steps of the scenario, the last ones.
+/// If the explanation of a failure is too long, it keeps only the last scenario steps. This is the number of steps that
+/// it keeps.
 const MOST_STEPS: usize = 10;
 
 /// The maximum number of lines in the list of events that led to a failure.
@@ -81,12 +82,12 @@ pub enum Part {
     Cause,
 }
 
-/// The events that led to a failure, and the positions of the scenario's steps among the recorded entries of the run.
+/// The events that led to a failure. Also stores where each scenario step starts in the recorded event list of the run.
 #[derive(Clone, Debug)]
 pub struct Slice {
     /// The lines that describe the events that led to the failure, in order.
     pub told: Vec<Told>,
-    /// The number of entries that the run had recorded at the start of each scenario step, and after the last step.
+    /// The length of the run's recorded event list at the start of each scenario step, and after the last step.
     pub entries: Vec<usize>,
     /// The name of the record that the failure is about, if any.
     pub record: Option<String>,
@@ -247,8 +248,8 @@ fn events(
             give(index, Part::Promise);
             roots.extend(event_of(&entries[index]));
         }
-        // The removal of a record explains its loss. If no record was removed, the explanation must start from the
-        // cluster state that violates the property.
+        // If a record was removed from a log, that event explains the loss of the record. Otherwise the explanation
+        // must start from the cluster state that violates the property.
         let is_explained = !drops.is_empty() || in_transaction[1].is_some();
         for index in related(entries, violation, in_transaction[1]) {
             give(index, Part::Election);
@@ -316,8 +317,8 @@ fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>;
     places.map(|place| Some(appends[place?].0))
 }
 
-/// Returns whether a line of the run's printed story occurs in almost every chain of causes. This includes a partition
-/// or replica going online, which follows every election.
+/// Returns whether a printed event is too common to help explain a failure. An example is a partition or replica going
+/// online, which follows every election.
 fn is_routine(line: &Line) -> bool {
     let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
     let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
@@ -363,7 +364,8 @@ fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
     }
 }
 
-/// Returns the heading of each step as ((entry index, step index), text, time).
+/// Returns the printed heading of each scenario step: its position (index among the recorded entries, index of the
+/// step), its text and its time.
 fn headings(gone: &Gone) -> Vec<((usize, usize), &str, Time)> {
     let entries = gone.result.world.recorder.entries();
     let before = gone.forks.iter().map(|fork| (fork.step, fork.world.recorder.entries().len()));
@@ -384,16 +386,19 @@ pub fn is_fault(step: &Step) -> bool {
     matches!(step.kind(), Kind::Operator | Kind::Fault)
 }
 
-/// Shortens the list of events that led to a failure to [`LONGEST`] lines. Drops scenario steps if there are many, and
-/// otherwise the least important lines, earliest first.
+/// Shortens the list of events that led to a failure to [`LONGEST`] lines. If the list has many scenario steps, those
+/// are dropped first. Otherwise the least important lines are dropped, earliest first.
 fn shorten(mut told: Vec<Told>) -> Vec<Told> {
     told.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
     while told.len() > LONGEST {
         let least = match told.iter().filter(|told| told.part == Part::Step).count() > MOST_STEPS {
             true => Part::Step,
-            false => told.iter().map(|told| told.part).max().expect("the slice is not empty"),
+            false => told.iter().map(|told| told.part).max().expect("the list of events is not empty"),
         };
-        let place = told.iter().position(|told| told.part == least).expect("a line with this part exists");
+        let place = told
+            .iter()
+            .position(|told| told.part == least)
+            .expect("the list has a line of the lowest importance");
         told.remove(place);
     }
     told

@@ -1,4 +1,4 @@
-//! Optional additions to generated scenarios that exercise producers and consumers: less common settings, fetching from
+//! Optional features of generated scenarios that exercise producers and consumers: less common settings, fetching from
 //! followers, and closing a producer and resending its records.
 
 use super::{Plan, replace, require};
@@ -32,8 +32,8 @@ const SETTINGS: [(&str, &[&str]); 18] = [
     ("default.api.timeout.ms", &["3000", "15000"]),
 ];
 
-/// Every client gets about a third of the [`SETTINGS`] that its kind and its release have. Members may get a
-/// `client.id`.
+/// Gives every client random values for about a third of the [`SETTINGS`] that exist for its client type and release.
+/// Consumer group members may also get a `client.id`.
 pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     for (index, (client, spec)) in plan.cluster.clients.0.iter_mut().enumerate() {
         let kind = match ClientKind::of(client) {
@@ -107,8 +107,8 @@ pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
     Some(())
 }
 
-/// The producers with `acks=all` and no transactions are idempotent, and their sequence numbers wrap around after a few
-/// records.
+/// Makes the non-transactional producers with `acks=all` idempotent, and starts their sequence numbers near the
+/// maximum. The sequence numbers then wrap around after a few records.
 pub(super) fn start_near_last_sequence(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const FIRST_SEQUENCE: &str = "trial.first.sequence";
     default_of(ConfigKind::Producer, plan.era, FIRST_SEQUENCE)?;

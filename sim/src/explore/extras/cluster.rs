@@ -1,4 +1,4 @@
-//! Optional additions to generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
+//! Optional features of generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
 //! voter changes, controlled shutdown of controllers, and clock skew.
 
 use super::{Plan, broker_role, replace, require};
@@ -74,7 +74,7 @@ pub(super) fn shut_down_controller(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     let controller = if draw.one_in(3, 2) { Role::Controller } else { Role::Node(draw.of(4, &names)) };
     let at = plan.moment(draw);
     plan.at(at, Step::Shutdown(controller));
-    // The second restart is for a shutdown that takes longer than the first wait.
+    // Try to restart the controller twice, in case it is still shutting down at the first attempt.
     for after in [draw.between(5, 100, 3_000), 8_000] {
         for name in &names {
             plan.at(at + millis(after), Step::Restart(Role::Node(name.clone())));

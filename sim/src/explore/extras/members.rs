@@ -1,4 +1,4 @@
-//! Optional additions to generated scenarios that have a consumer group: worker threads, static members, pattern
+//! Optional features of generated scenarios that have a consumer group: worker threads, static members, pattern
 //! subscriptions, `pause`, `seek`, `close`, and custom assignors.
 
 use super::{Plan, has_leader, replace, require, when};
@@ -15,14 +15,15 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
 impl Plan<'_> {
-    /// Chooses a consumer group member and returns it with its topics, if the scenario has a group. Uses random value 3
-    /// of `draw`.
+    /// Chooses a random consumer group member, using index 3 of the random values in `draw`. Returns the member and its
+    /// topics, or `None` if the scenario has no group.
     fn member(&self, draw: Draw) -> Option<(String, Many<String>)> {
         (!self.shape.members.is_empty()).then(|| draw.of(3, &self.shape.members))
     }
 }
 
-/// Members process records in worker threads and commit afterwards. Auto-commit would commit unprocessed records.
+/// Makes group members process records in worker threads and commit manually afterwards. Auto-commit is not used,
+/// because it would commit records that are not processed yet.
 pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     plan.member(draw)?;
     for (name, _) in plan.shape.members.clone() {
@@ -49,7 +50,10 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     replace(&mut spec.settings, INSTANCE, "replaced");
     let mut spec = ClientSpec { subscribe: None, ..spec.clone() };
     spec.settings.0.retain(|(name, _)| name != "client.id");
-    plan.cluster.clients.add(NEW.to_owned(), spec).expect("no plan already has a client with this name");
+    plan.cluster
+        .clients
+        .add(NEW.to_owned(), spec)
+        .expect("no generated scenario already has a client with this name");
     let at = plan.moment(draw);
     match draw.up_to(5, 2) {
         0 => plan.at(at, Step::Kill(Role::Node(old.clone()))),
@@ -108,7 +112,7 @@ pub(super) fn pause_seek_and_close(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     Some(())
 }
 
-/// A second group of two members has a custom assignor that gives each partition to a fixed member.
+/// Adds a second consumer group with two members. Its custom assignor gives each partition to a fixed member.
 pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const NAMES: [&str; 2] = ["consumer-10", "consumer-11"];
     let (model, topics) = plan.shape.members.last()?.clone();
@@ -128,8 +132,8 @@ pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
         plan.cluster
             .clients
             .add(name.to_owned(), spec.clone())
-            .expect("no plan already has a client with this name");
-        // An application whose `poll` has thrown subscribes again, like the members of the first group.
+            .expect("no generated scenario already has a client with this name");
+        // If `poll` throws, the application subscribes again, as the members of the scenario's main consumer group do.
         let by = Many(vec![name.to_owned()]);
         plan.settle.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
     }

@@ -29,10 +29,11 @@ use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
 /// A function that adds one optional feature, such as a topic deletion, to a generated scenario. Returns `None`, and
-/// changes nothing, if the release, the profile or the cluster does not allow the feature.
+/// changes nothing, if the Kafka release, the fault profile or the cluster does not allow the feature.
 type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
 
-/// All optional additions to a generated scenario. The position of an addition in this list selects its random values.
+/// All optional features that can be added to a generated scenario. Each feature's random values are derived from its
+/// index in this list, so reordering the list changes the generated scenarios.
 const EXTRAS: [Extra; 22] = [
     topics::delete_and_recreate,
     topics::add_partitions,
@@ -58,10 +59,11 @@ const EXTRAS: [Extra; 22] = [
     clients::start_near_last_sequence,
 ];
 
-/// How long a `when` step of an optional addition ([`Extra`]) waits for its condition.
+/// How long an optional scenario feature ([`Extra`]) waits for the condition of one of its `when` steps.
 const WAIT: Micros = Micros::from_millis(3_000);
 
-/// A generated scenario that has its faults and workload, and can still get optional additions ([`Extra`]).
+/// A generated scenario that already has its faults and workload, and to which optional features ([`Extra`]) can still
+/// be added.
 pub(super) struct Plan<'a> {
     pub era: &'a Era,
     pub profile: Profile,
@@ -75,7 +77,8 @@ pub(super) struct Plan<'a> {
     pub planned: Vec<Planned>,
     /// The earliest time at which the random fault plan starts to heal its faults.
     pub ends_at: Micros,
-    /// Steps that the optional additions ([`Extra`]) need to run when the faults are healed.
+    /// The cleanup steps of the optional scenario features ([`Extra`]). They run at the end, when the faults are
+    /// healed.
     pub settle: Vec<Step>,
 }
 
@@ -95,8 +98,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Chooses the start time of an optional addition ([`Extra`]), usually close to the other faults. Uses random
-    /// values 0 to 2 of `draw`.
+    /// Chooses the start time of an optional scenario feature ([`Extra`]), usually close to the times of the faults.
+    /// Uses indexes 0 to 2 of the random values in `draw`.
     fn moment(&self, draw: Draw) -> Micros {
         match draw.in_ten(0, 7) {
             true => {
@@ -106,7 +109,7 @@ impl Plan<'_> {
         }
     }
 
-    /// The time of the last step so far.
+    /// Returns the time of the latest step that has been generated so far.
     fn last_moment(&self) -> Micros {
         self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
     }
@@ -121,8 +124,8 @@ impl Plan<'_> {
         self.planned.push((at, step));
     }
 
-    /// Runs operator commands one after the other once a partition has a leader. The random fault plan does not wait
-    /// for their results.
+    /// Adds operator commands that run one after the other once the partition `of` has a leader. The other steps of the
+    /// scenario do not wait for the results of these commands.
     fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
         self.at(at, when(has_leader(of), Micros::ZERO, steps));
     }
@@ -140,7 +143,10 @@ impl Plan<'_> {
 
     fn client(&mut self, name: &str) -> &mut ClientSpec {
         let mut clients = self.cluster.clients.0.iter_mut();
-        &mut clients.find(|(known, _)| known == name).expect("the plan has this client").1
+        &mut clients
+            .find(|(known, _)| known == name)
+            .expect("the generated scenario has a client with this name")
+            .1
     }
 
     fn has_quorum(&self) -> bool {

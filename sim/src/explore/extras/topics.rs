@@ -1,4 +1,4 @@
-//! Optional additions to generated scenarios in which an operator changes topics and partitions while clients use them.
+//! Optional features of generated scenarios in which an operator changes topics and partitions while clients use them.
 
 use super::{Plan, broker_role, has_leader, replace, require, when};
 use crate::explore::draw::{Draw, Draws};
@@ -10,10 +10,10 @@ use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// A topic of the workload is deleted. In most random fault plans it is created again, at once or later, and gets new
-/// records.
+/// Deletes a topic that the workload writes to. In most generated scenarios the topic is created again, at once or
+/// later, and gets new records.
 pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
-    // A `transform` whose output topic is gone can make no progress.
+    // A consume-transform-produce application (`transform` step) cannot make progress if its output topic is deleted.
     require(!plan.has_step(|step| matches!(step, Step::Transform(_))))?;
     let (of, _) = plan.partition(draw, 3);
     let topic = of.topic.to_string();

@@ -1,4 +1,4 @@
-//! Optional additions to generated scenarios that have transactions: slow work inside a transaction, the tool
+//! Optional features of generated scenarios that have transactions: slow work inside a transaction, the tool
 //! `kafka-transactions.sh`, and exhausted producer epochs.
 
 use super::{Plan, require};
@@ -13,8 +13,8 @@ use crate::scenario::words::{Many, Partition, Role, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 
-/// Makes the instances of a consume-transform-produce application (`transform`) take time for each record. The longest
-/// times exceed their `transaction.timeout.ms` and their `max.poll.interval.ms`.
+/// Makes a consume-transform-produce application (`transform` step) process each record slowly. The longest processing
+/// times exceed the application's `transaction.timeout.ms` and `max.poll.interval.ms`.
 pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
     require(!plan.has_step(|step| matches!(step, Step::DeleteTopic(_))))?;
@@ -36,8 +36,8 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
 pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
-    // Every random fault plan with transactions has the transactional id `a`. The plan does not fail if
-    // ListTransactions returns a different result.
+    // Every generated scenario with transactions has the transactional id `a`. The run does not fail if the
+    // ListTransactions response differs from what this step expects.
     let tools = [
         Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
         Step::DescribeTransaction("a".to_owned()),
@@ -47,8 +47,9 @@ pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()
     Some(())
 }
 
-/// A producer is killed in a transaction, and an operator aborts that transaction before it times out. It has a topic
-/// of its own: aborting part of a transaction that its producer later commits would break atomicity.
+/// Kills a producer during a transaction, and has an operator abort that transaction before it times out. This producer
+/// writes to a separate topic, because aborting part of another producer's transaction would break atomicity if that
+/// producer later commits.
 pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const PRODUCER: &str = "producer-7";
     const TOPIC: &str = "abandoned";
@@ -56,11 +57,17 @@ pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
     let (model, replicas) = plan.partition(draw, 3);
     let settings = plan.cluster.topics.get(model.topic.name())?.settings.clone();
     let topic = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-    plan.cluster.topics.add(TOPIC.to_owned(), topic).expect("no plan has a topic of this name");
+    plan.cluster
+        .topics
+        .add(TOPIC.to_owned(), topic)
+        .expect("no generated scenario already has a topic with this name");
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "transactional.id", TOPIC);
     set(&mut spec.settings, "transaction.timeout.ms", draw.of(4, &[3_000, 20_000]));
-    plan.cluster.clients.add(PRODUCER.to_owned(), spec).expect("no plan already has a client with this name");
+    plan.cluster
+        .clients
+        .add(PRODUCER.to_owned(), spec)
+        .expect("no generated scenario already has a client with this name");
 
     let (of, by) = (TopicPartition::new(TOPIC, 0), Many(vec![PRODUCER.to_owned()]));
     let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };

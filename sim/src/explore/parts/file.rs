@@ -75,8 +75,10 @@ impl Finished {
     /// If the file cannot be read, is corrupt, or was written by a different build of Trial.
     pub fn read(path: &Path) -> Result<Finished, Problem> {
         let name = path.display();
-        let damaged =
-            || Problem::new(format!("{name} is damaged")).help("delete it, and run that part again");
+        let damaged = || {
+            Problem::new(format!("{name} is damaged"))
+                .help("delete the file, and run that part of the search again")
+        };
         let bytes =
             std::fs::read(path).map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))?;
         let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
@@ -85,14 +87,16 @@ impl Finished {
             return Err(Problem::new(format!(
                 "{name} has format {format}, and trial {BUILD} reads format {FORMAT}"
             ))
-            .help("add up the parts with the version that wrote them"));
+            .help("combine the result files with the version of Trial that wrote them"));
         }
         let build = file["trial"].as_str().ok_or_else(damaged)?;
         if build != BUILD {
             return Err(Problem::new(format!(
                 "{name} was written by trial {build}, and this is trial {BUILD}"
             ))
-            .help("use the same version to run all parts of a search and to add them up"));
+            .help(
+                "use the same version of Trial to run all parts of a search and to combine their results",
+            ));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
         content.and_then(Finished::load).ok_or_else(damaged)

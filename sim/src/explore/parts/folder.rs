@@ -31,8 +31,9 @@ impl Sum {
     pub fn of(folder: &Path) -> Result<Sum, Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
-            Problem::new(format!("{} contains no finished part of a search", folder.display()))
-                .help("`trial explore --part K/N --found DIRECTORY` writes the result of a part")
+            Problem::new(format!("{} contains no finished part of a search", folder.display())).help(
+                "`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search",
+            )
         })?;
         let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect();
@@ -88,7 +89,7 @@ fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<Finished, 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
     let cannot = |error| {
         Problem::new(format!("{} cannot be read: {error}", folder.display()))
-            .help("expected the directory that the parts were given with `--found`")
+            .help("expected the directory that `trial explore --part` was given with `--found`")
     };
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(cannot)? {

@@ -28,8 +28,8 @@ const SCHEDULERS: [Scheduler; 3] = [
         variable: "JOB_COMPLETION_INDEX",
         number: |index, _| index.saturating_add(1),
     },
-    // The task ids of a Slurm array may start at 0 or 1, so id 0 means the last part. The array's lowest id cannot
-    // serve as the offset, because a resubmitted task forms a new array.
+    // The task ids of a Slurm job array may start at 0 or 1. To support both, id 0 runs the last part of the search.
+    // Subtracting the array's lowest id would not work, because a resubmitted task forms a new array.
     Scheduler {
         name: "a Slurm array",
         variable: "SLURM_ARRAY_TASK_ID",

@@ -8,7 +8,8 @@ use serde_json::Value;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Identifies this build of Trial: the version, plus a hash of the sources (`build.rs`), since builds share a version.
+/// Identifies this build of Trial by its version and a hash of its sources (from `build.rs`). The hash is needed
+/// because different builds can have the same version.
 pub(super) const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
 
 /// The parameters of a search.
@@ -63,7 +64,7 @@ impl Search {
         let own = |(file, cluster)| serde_json::from_value(cluster).map(|cluster| Own { file, cluster });
         let cluster = self.cluster.clone().map(own).transpose();
         let cluster = cluster.map_err(|error| {
-            Problem::new(format!("cannot read the cluster stored in the part files: {error}"))
+            Problem::new(format!("cannot read the cluster stored in the result files of the search: {error}"))
         })?;
         let question = Question::read(&self.era, &self.rules, &self.profile, &self.properties)?;
         Ok(Question { ground: BaseCluster { cluster, set: self.set.clone() }, ..question })
