@@ -289,7 +289,7 @@ fn bad_input() -> Result<(), Failed> {
         ("\"alive\"", "\"alife\"", "no key `alife`"),
         ("\"logEndOffset\": 0", "\"logEndOffset\": \"0\"", "expected a whole number"),
         ("[[1, 2]]", "[1, 2]", "expected a list"),
-        ("\"brokers\": [1, 2]", "\"brokers\": [1, 1]", "each once"),
+        ("\"brokers\": [1, 2]", "\"brokers\": [1, 1]", "without duplicates"),
         ("\"name\": \"t\", ", "", "`name` is missing"),
     ] {
         let text = good.replacen(from, to, 1);

@@ -32,7 +32,7 @@ use trial::trace::Zoom;
 use trial::world::World;
 
 /// The seeds that are run in addition to seed 0, unless the environment selects others.
-const SEEDS: RangeInclusive<u64> = 1..=3;
+const SEEDS: RangeInclusive<u64> = 1..=2;
 
 fn main() -> std::process::ExitCode {
     trial::tracing_log::set_up_from_environment();

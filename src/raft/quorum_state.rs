@@ -5,7 +5,8 @@
 //! used in dynamic quorums, omits the voters and adds the directory id of the candidate that was voted for.
 //!
 //! ```text
-//! {"clusterId":"","leaderId":102,"leaderEpoch":7,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":101}],"data_version":0}
+//! {"clusterId":"","leaderId":102,"leaderEpoch":7,"votedId":-1,"appliedOffset":0,
+//!  "currentVoters":[{"voterId":101}],"data_version":0}
 //! ```
 
 use super::OffsetAndEpoch;

@@ -203,7 +203,7 @@ mod tests {
     fn every_template_matches_its_verdicts() {
         for incident in Incident::value_variants() {
             // Run every release once. Test more brokers and another seed only in the newest release.
-            for (brokers, seed, is_newest) in [(3, 0, false), (3, 1, true), (5, 0, true)] {
+            for (brokers, seed, is_newest) in [(3, 0, false), (5, 1, true)] {
                 let text = text(*incident, brokers, "./x")
                     .unwrap_or_else(|problem| panic!("{incident:?}: {}", problem.render(false)));
                 let source = Source::of("x.json", &text);

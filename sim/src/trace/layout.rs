@@ -38,7 +38,7 @@ pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
     }
 }
 
-/// Escapes untrusted text for a terminal. Control characters and bidirectional overrides become JSON-style `\uXXXX`
+/// Escapes untrusted text for a terminal. Control characters and bidirectional overrides become JSON-style `\u001b`
 /// escapes; newlines and tabs become spaces.
 pub fn harmless(text: &str) -> Cow<'_, str> {
     if !text.chars().any(is_terminal_control) {

@@ -61,7 +61,7 @@ const CASES: &[(&str, &str, &str)] = &[
     ("an object where a word belongs", "\"zookeeper\"", "{ \"zookeeper\": null }"),
     ("no brokers", "\"brokers\": 3", "\"brokers\": 0"),
     ("a broker that does not exist", "\"at\": \"broker-1\"", "\"at\": \"broker-17\""),
-    ("a role of nothing", "a misspelt role", "leadr of orders-0"),
+    ("a misspelt role", "leader of orders-0", "leadr of orders-0"),
     ("an invalid node name", "leader of orders-0", "the leader"),
     (
         "a client given to a verb for brokers",
@@ -466,7 +466,8 @@ fn errors_during_a_run_have_their_own_exit_codes() {
     let said = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{said}");
     let unmet = "condition not met within 2s of virtual time: orders-0 at broker-1: log end offset 7";
-    assert_eq!(said.matches(unmet).count(), 1, "{said}");
+    let unwrapped = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(unwrapped.matches(unmet).count(), 1, "{said}");
     assert!(said.contains("verdict: not reached: x.json:9:"), "{said}");
     assert!(said.contains("2.8.2  not reached  NOT AS WRITTEN"), "{said}");
     assert!(

@@ -256,7 +256,11 @@ fn an_impossible_cluster_is_rejected_with_the_reason() {
             "it uses `default.replication.factor`",
         ),
         (one, step(r#"{ "kill": "controller-1" }"#).as_str(), "the controllers are `controller-101`"),
-        (one, step(r#"{ "fence": "controller-101" }"#).as_str(), "`controller-101` is not a broker"),
+        (
+            one,
+            step(r#"{ "fence": "controller-101" }"#).as_str(),
+            "expected a broker, but `controller-101` is not one",
+        ),
     ] {
         let problem = checked(&file(&["4.4"], cluster, steps), &[]).expect_err(cluster);
         let said = format!("{} {}", problem.what, problem.help.join(" "));

@@ -210,7 +210,7 @@ fn disk_errors_are_returned_to_the_caller() {
     let old = text(&disk, "replication-offset-checkpoint");
     let failed = manager.checkpoint_high_watermarks([(partition(0), Offset(9))], &mut disk);
     assert_eq!(failed, Err(LogError::Disk(DiskError::Full)));
-    assert_eq!(text(&disk, "the old checkpoint must be kept"), old, "the old file stands");
+    assert_eq!(text(&disk, "replication-offset-checkpoint"), old, "the old checkpoint must be kept");
     disk.fault(DiskFault::Broken(true));
     disk.end_of_life();
     assert!(matches!(open("2.8.1", &mut disk), Err(OpenError::Disk(DiskError::Io))));

@@ -193,7 +193,7 @@ fn an_invalid_results_file_gets_one_error_and_is_not_changed() {
     refused(&[], &file, "cannot be read");
     for (text, said) in [
         ("", "is not a results file"),
-        ("{\"grammar\": 7}", "its format version (`grammar`) is 7"),
+        ("{\"grammar\": 7}", "the file's format version (`grammar`) is 7"),
         ("{\"grammar\": 1, ", "is not a results file"),
     ] {
         std::fs::write(&file, text).expect("the file can be written");

@@ -328,7 +328,7 @@ fn only_era_compares_releases() {
 fn only_rules_decide_by_the_values_of_a_rule() {
     // Collects the values of the release-dependent rules from declarations of this form: `rule! { ...
     // Truncation("truncation") { ToHighWatermark("to-high-watermark", ...`
-    let mut values = Vec::new();
+    let mut values = std::collections::BTreeSet::new();
     for (_, text) in files("src/rules", "rs") {
         let Some(body) = text.split("\nrule! {").nth(1).and_then(|body| body.split("\n}").next()) else {
             continue;
@@ -346,15 +346,12 @@ fn only_rules_decide_by_the_values_of_a_rule() {
             continue;
         }
         for (number, line) in without_tests(&text).lines().enumerate() {
-            let names = |value: &String| {
-                line.match_indices(value.as_str()).any(|(at, _)| {
-                    let end = line[at + value.len()..].chars().next();
-                    let begin = line[..at].chars().next_back();
-                    let inside = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_');
-                    !inside(end) && !inside(begin)
-                })
+            let mut words = line.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
+            let names_a_value = |path: &str| {
+                let parts: Vec<&str> = path.trim_matches(':').split("::").collect();
+                parts.windows(2).any(|pair| values.contains(&pair.join("::")))
             };
-            if values.iter().any(names) {
+            if words.any(names_a_value) {
                 found.push(format!("{name}:{}: {}", number + 1, line.trim()));
             }
         }

@@ -26,8 +26,11 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
     let output = trial(&["why", &path, "--era", "0.10.2", "--moments", "20", "--futures", "4"]);
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let slice =
-        said.split("What led to it\n").nth(1).and_then(|rest| rest.split("\n\n").next()).expect("a slice");
+    let slice = said
+        .split("What led to the failure\n")
+        .nth(1)
+        .and_then(|rest| rest.split("\n\n").next())
+        .expect("a slice");
     assert!(slice.lines().count() <= trial::why::slice::LONGEST, "{slice}");
     for part in [
         "broker-1",
@@ -39,8 +42,8 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
     ] {
         assert!(slice.contains(part), "{part} is missing:\n{said}");
     }
-    assert!(said.contains("with truncation: to-epoch-end (KIP-101, 0.11.0.0) it holds"), "{said}");
-    assert!(said.contains("without `kill broker-2` it holds"), "{said}");
+    assert!(said.contains("with truncation: to-epoch-end (KIP-101, 0.11.0.0) the run holds"), "{said}");
+    assert!(said.contains("without `kill broker-2` the run holds"), "{said}");
     assert!(said.contains("Probability of the failure") && said.contains("│"), "{said}");
 }
 

@@ -404,7 +404,7 @@ fn a_response_from_an_earlier_epoch_is_ignored() {
     fixture.actions();
     fixture.connected();
     fixture.starts("a-0", 5);
-    assert_eq!(fixture.epoch_end("a-0", 0, 1), "applied before KIP-320", "before KIP-320 it did");
+    assert_eq!(fixture.epoch_end("a-0", 0, 1), "Fetch a-0@1 e- last -", "applied before KIP-320");
     assert_eq!(fixture.log("a-0"), "0");
 }
 

@@ -118,7 +118,7 @@ fn a_record_that_nobody_has_read_is_missed() {
         { "run_for": "9s" }, { "consume": { "by": "consumer-2", "from": "orders-0", "start": "earliest" } }, { "run_for": "9s" }"#;
     let figures = result(cluster, steps).figures;
     assert_eq!((figures.read, figures.read_once, figures.read_again), (3, 1, 1));
-    assert_eq!(figures.in_words(), "2 of 2 written; 1 of 2 read, 1 of them more than once");
+    assert_eq!(figures.in_words(), "2 of 2 written; 1 of 2 read, 1 of those records more than once");
     let table = sweep(cluster, steps, "linger.ms", &["0"], &["not read", "read again"]);
     assert_eq!(table, [["1", "1"]]);
 }
@@ -149,7 +149,9 @@ fn an_outage_reports_its_longest_and_total_time() {
     let once = result(cluster, down).figures;
     assert!(once.in_words().starts_with("no leader 30022 ms (orders-0)"), "{}", once.in_words());
     let twice = result(cluster, &format!("{down}, {down}")).figures;
-    assert!(twice.in_words().starts_with("no leader 30022 ms in a row, 60045 ms in total (orders-0)"));
+    assert!(
+        twice.in_words().starts_with("no leader 30022 ms in one outage, 60045 ms in all outages (orders-0)")
+    );
     assert_eq!(twice.leaderless().millis(), 30022, "tables have the longest");
 }
 
@@ -174,7 +176,7 @@ fn the_table_shows_time_without_a_reader() {
         "consumers": { "group.id": "g", "auto.offset.reset": "earliest", "subscribe": "orders" },
         "clients": { "consumer-1": {}, "consumer-2": {} }"#;
     let steps = r#"{ "run_for": "15s" }, { "kill": "consumer-1" }, { "run_for": "60s" }"#;
-    let table = sweep(cluster, steps, "session.timeout.ms", &["6000", "45000"], &["longest unread"]);
+    let table = sweep(cluster, steps, "session.timeout.ms", &["6000", "45000"], &["longest no reader"]);
     // The session timeout runs from the last heartbeat, up to 3 s before the kill.
     let seconds = |row: &Vec<String>| row[0].parse::<f64>().unwrap() as u32 / 1000;
     assert!((3..8).contains(&seconds(&table[0])) && (42..47).contains(&seconds(&table[1])), "{table:?}");
@@ -245,7 +247,7 @@ fn anomalies_caused_by_a_loss_are_explained() {
         let anomaly = anomalies.iter().find(|anomaly| anomaly.kind.name() == kind).expect(kind);
         (anomaly.about.join(" "), anomaly.because(&[]).expect("no property is violated"))
     };
-    assert_eq!(why("unseen"), ("m2".to_owned(), "lost before any consumer read it"));
+    assert_eq!(why("unseen"), ("m2".to_owned(), "the record was lost before any consumer read it"));
     let reused = "an earlier record was lost, and its offset was reused";
     assert_eq!(why("nonmonotonic-send"), ("m3".to_owned(), reused));
 }

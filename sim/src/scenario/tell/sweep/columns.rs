@@ -157,7 +157,7 @@ pub(super) const COLUMNS: [Column; 23] = [
     trouble("not read", "records_not_read", |came| Some(came.figures.not_read()))
         .means("records that were written but that no consumer received"),
     trouble("read again", "records_read_more_than_once", |came| Some(came.figures.read_again)),
-    trouble("longest unread", "longest_unread_us", |came| Some(came.figures.unread().0))
+    trouble("longest no reader", "longest_unread_us", |came| Some(came.figures.unread().0))
         .time()
         .means("the longest time that no consumer of a group was reading a partition"),
     trouble("poll threw", POLLS, |came| Some(came.figures.failed_polls.values().sum())),
