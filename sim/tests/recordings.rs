@@ -16,7 +16,8 @@ use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
 
-/// The directory of the snapshots that list the races in which a replay had to force the real cluster's outcome.
+/// The directory of the snapshots that list races. A race is listed if the replay of a real cluster's recording had to
+/// force the outcome that the real cluster had.
 const FORCED: &str = "sim/tests/snapshots/recordings";
 
 fn main() -> std::process::ExitCode {
@@ -49,8 +50,8 @@ fn main() -> std::process::ExitCode {
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
 
-/// Checks that the simulated cluster matches the recording of a real cluster, and that the races whose outcome had to
-/// be forced are those in the snapshot.
+/// Checks that the simulated cluster matches the recording of a real cluster. Where a race could end either way, the
+/// replay forces the recorded outcome. The list of these races must equal the snapshot.
 fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     let recording = Recording::read(file).map_err(|problem| problem.render(false))?;
     let comparison = compare(&recording);
@@ -224,8 +225,8 @@ fn compare_with(name: &str, pointer: &str, value: Value) -> Result<Comparison, S
     Ok(compare_within(&read.map_err(|problem| problem.render(false))?, 16))
 }
 
-/// Checks that a wrong value in each of several fields of a real cluster's recording is either reported as a difference
-/// in its step or rejected with the expected message.
+/// Writes a wrong value into several fields of a real cluster's recording, one field at a time. The replay must either
+/// report a difference in the changed step, or reject the recording with the expected message.
 fn fields_that_are_compared() -> Result<(), Failed> {
     const NAME: &str = "kraft-4.4.0/last-replica-killed";
     for (pointer, value, expected) in [
@@ -245,10 +246,11 @@ fn fields_that_are_compared() -> Result<(), Failed> {
     Ok(())
 }
 
-/// In the recording of a real cluster, a follower's checkpoint file may still hold its previous value. The replay
-/// reports a difference for an older value, and for the previous value at the leader.
+/// When a real cluster is recorded, a follower's high watermark checkpoint may be one update late, so the replay
+/// accepts the previous value. The replay must report a difference if the follower's value is even older, or if the
+/// leader's checkpoint is late.
 fn late_checkpoint() -> Result<(), Failed> {
-    // Step 5 appends the record at offset 6, and broker 1 is the leader.
+    // Step 5 of the recording appends the record at offset 6, and broker 1 is the leader.
     for (broker, offset, differs_in) in [(2, 6, None), (2, 5, Some(5)), (1, 6, Some(5))] {
         let pointer = format!("/steps/4/then/replicas/t-0/{broker}/highWatermarkCheckpoint");
         let compared = compare_with("kraft-4.0.2/leader-killed", &pointer, json!(offset))?;

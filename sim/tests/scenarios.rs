@@ -88,7 +88,8 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
         let result = run_prepared(ready, era, seed, false, Budget::default(), &prepare);
         let mut result = result.map_err(|problem| problem.render(false))?;
         if !differences(ready.verdict(era), &result).is_empty() {
-            // A step without effect in this release may have an effect in another, so `run` checks those too.
+            // A step that has no effect in this release is acceptable if it has an effect in another release.
+            // `run_prepared` does not check the other releases, so the scenario is run again with `run`, which does.
             result = run(ready, era, seed, false).map_err(|problem| problem.render(false))?;
         }
         as_written(ready, &result)?;
@@ -117,8 +118,8 @@ fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
     Err(Failed::from(format!("not as written; reproduce with: {again}\n{}", lines.join("\n"))))
 }
 
-/// Returns the path of the snapshot with a run's printed story: `x.snap` for the first release whose story the scenario
-/// prints, and `x.2.8.2.snap` for the others.
+/// Returns the path of the snapshot that holds a run's printed story. A scenario may print stories for several Kafka
+/// releases. The first of these releases uses `x.snap`, and the others use names such as `x.2.8.2.snap`.
 fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     let release = ready.eras[index].release;
     let traced: Vec<_> = match &ready.scenario().trace {
@@ -134,8 +135,8 @@ fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
     }
 }
 
-/// Exceptions to the check that a release-dependent rule explains every change of a scenario's result between adjacent
-/// releases. Each entry has the scenario, the later release, and the reason.
+/// A test checks that a release-dependent rule explains every change of a scenario's result between adjacent Kafka
+/// releases. These are the exceptions. Each entry has the scenario, the later release, and the reason.
 const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     ("consumer/slow-link", "2.0.1", CONSUMERS_TIME_OUT),
     ("consumer/slow-link-threshold", "2.0.1", CONSUMERS_TIME_OUT),

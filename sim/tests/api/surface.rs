@@ -17,8 +17,8 @@ const IGNORED_TRAITS: [&str; 7] =
 /// Whether an item that is exported under several paths has its members listed under every path or only one.
 #[derive(Copy, Clone, PartialEq)]
 pub enum Members {
-    /// Lists an item's members under every path. Used for the current code, because `released.tsv` may have any of the
-    /// paths.
+    /// Lists an item's members under every path that exports the item. Used for the current API, because `released.tsv`
+    /// may list the members under any one of these paths.
     UnderEveryPath,
     /// Lists an item's members under one path only. Used for `released.tsv`, to avoid duplicate entries.
     UnderOnePath,

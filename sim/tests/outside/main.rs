@@ -17,10 +17,11 @@ const PATH: &str = "path = \"../..\"";
 /// The commits of Trial's releases (`docs/promises.md`), whose example crates must still build.
 const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
 
-/// The number of random trials, per exploration profile and Kafka release, whose run hashes are compared.
+/// The number of randomly generated runs whose hashes are compared, for each `trial explore` profile and Kafka release.
 const TRIALS: u64 = 10;
 
-/// The source of a program that is added to the example crate. It prints the combined run hash of several trials.
+/// The source of a program that is added to the example crate. The program prints the combined hash of several randomly
+/// generated runs.
 const HASHES: &str = r#"//! Prints hashes of trials. Arguments: the trial count, then profile and release pairs.
 fn main() {
     let given: Vec<String> = std::env::args().skip(1).collect();

@@ -19,7 +19,8 @@ fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
     text.into_owned()
 }
 
-/// For each command, the flags that shorten a long search. Their values replace those in the `--help` examples.
+/// For each long-running command, the flags that make it finish sooner. These flag values replace the values in the
+/// `--help` examples.
 const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("explore", &[("--trials", "20"), ("--for", "2s")]),
     ("museum", &[("--trials", "1"), ("--shrink", "1s")]),
@@ -28,11 +29,11 @@ const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("why", &[("--moments", "4"), ("--futures", "2")]),
 ];
 
-/// The `trial` commands that search for a long time unless a flag limits them.
+/// The `trial` commands that run for a long time unless a flag limits them.
 const ENDLESS: [&str; 3] = ["explore", "shrink", "why"];
 
-/// The flags whose `--help` examples are skipped because they cannot be shortened, each with the place where the flag
-/// is tested instead.
+/// The flags whose `--help` examples are not run, because the examples cannot be made fast. Each entry also says where
+/// the flag is tested instead.
 const EXCEPTED: [(&str, &str); 1] =
     [("--planted", "searches for each planted bug in turn; tests/suite/museum.rs searches for one")];
 

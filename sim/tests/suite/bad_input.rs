@@ -437,7 +437,7 @@ fn errors_during_a_run_have_their_own_exit_codes() {
         .expect("the file is written");
         trial(path, &["run", "x.json", "--era", "2.8"])
     };
-    // The partition has no live follower by then, so the step that kills `follower of orders-0` is impossible.
+    // Both followers are killed first, so the later step that kills `follower of orders-0` cannot be executed.
     let produce = r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#;
     let output = with(&format!(
         r#"{produce}, {{ "kill": "broker-1" }}, {{ "kill": "broker-2" }}, {{ "run_for": "40s" }},
@@ -447,7 +447,8 @@ fn errors_during_a_run_have_their_own_exit_codes() {
     assert!(said.contains("no follower of orders-0 runs at this moment"), "{said}");
     assert!(said.contains("x.json:10:"), "{said}");
     assert!(said.contains("at 45000 ms in era 2.8.2, seed 0"), "{said}");
-    // The story of the run is printed up to the failed step, without the final audit of records or the run's result.
+    // The output has the events up to the failed step. It omits the final check of the records and the result of the
+    // run.
     let story = String::from_utf8_lossy(&output.stdout);
     assert!(story.contains("── kill broker-2\n") && story.trim_end().contains("EXPIRES"), "{story}");
     assert!(!story.contains("audit") && !story.contains("verdict"), "{story}");
@@ -476,7 +477,8 @@ fn errors_during_a_run_have_their_own_exit_codes() {
     );
 }
 
-/// A workload of unnamed batches with acks=1. The leader is killed before any follower fetches them, so they are lost.
+/// A scenario in which a producer sends generated batches with acks=1. The leader is killed before any follower fetches
+/// the batches, so they are lost.
 const WORKLOAD: &str = r#"{
   "title": "t",
   "cluster": {
@@ -541,7 +543,8 @@ fn set_overrides_a_setting_without_editing_the_file() {
             "{said}"
         );
     }
-    // With min.insync.replicas=2, no record is acknowledged at first, so none is lost.
+    // With min.insync.replicas=2, the broker does not acknowledge the records while the ISR is too small, so no
+    // acknowledged record is lost.
     for whose in ["min.insync.replicas=2", "orders.min.insync.replicas=2"] {
         let (code, said) = with(&["--set", "acks=all", "--set", whose]);
         assert_eq!(code, Some(0), "{said}");

@@ -1,8 +1,9 @@
-//! Compares the simulated clients with Kafka's Java clients in everything that decides whether a record is written or
-//! read.
+//! Compares the simulated clients with Kafka's Java clients in every behaviour that decides whether a record is written
+//! or read.
 //!
-//! Each modelled behaviour has a scenario file in `client_cases/`. Each item that a header in `src/client`,
-//! `src/producer` or `src/consumer` lists as left out has a row in [`LEFT_OUT`] with its effect on records.
+//! Each modelled behaviour has a scenario file in `client_cases/`. The file headers in `src/client`, `src/producer` and
+//! `src/consumer` list the features that are left out. Each such feature has a row in [`LEFT_OUT`], which states its
+//! effect on records.
 
 use kafka::config::{self, ConfigKind};
 use std::path::{Path, PathBuf};
@@ -12,16 +13,16 @@ use std::process::Command;
 enum Effect {
     /// The omitted client feature cannot change whether a record is written or read. The string gives the reason.
     None(&'static str),
-    /// The omitted client feature changes only timing, as the string describes. That matters only to a record that is
-    /// close to a timeout.
+    /// The omitted client feature affects only timing, and the string describes how. The difference matters only for a
+    /// record that is about to time out.
     Timing(&'static str),
-    /// The omitted client feature matters only if this setting is given, and Trial warns that the setting is not
-    /// modelled.
+    /// The simulator omits this client feature, but that matters only if the user gives this setting. Trial then warns
+    /// that the setting is not modelled.
     Setting(ConfigKind, &'static str),
     /// The omitted client feature matters only in a situation that no scenario file can describe.
     Unreachable(&'static str),
-    /// The omitted client feature can change whether or when records are read. The string quotes `docs/fidelity.md` on
-    /// that.
+    /// The omitted client feature can change whether or when records are read. The string is a quotation from
+    /// `docs/fidelity.md` that documents this effect.
     Documented(&'static str),
 }
 

@@ -1,5 +1,5 @@
-//! A cluster is set up as its scenario file says, and as Kafka would set it up. Where Trial chooses a value for the
-//! user, or ignores a part of the file, it prints a note.
+//! Tests that a simulated cluster is set up as its scenario file says, and as Kafka would set it up. Trial must print a
+//! `note:` message when it chooses a value for the user or ignores a part of the file.
 
 use trial::scenario::parse::parse;
 use trial::scenario::problem::Problem;

@@ -332,8 +332,8 @@ fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
 
 #[test]
 fn a_release_without_a_table_has_the_settings_of_its_release_line() {
-    // Settings added in patch releases are covered, because from 4.0.1 on nearly every patch release has its own table
-    // of settings in the test vectors.
+    // A patch release can add settings. The tests still cover such settings, because from 4.0.1 on nearly every patch
+    // release has its own table of settings in the test vectors.
     for release in RELEASES.iter().filter(|release| !VERSIONS.contains(&release.to_string().as_str())) {
         let line = era(&release.line());
         for kind in ConfigKind::ALL {

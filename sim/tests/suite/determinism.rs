@@ -1,4 +1,5 @@
-//! A seed determines its run: the hash is equal in a second run, in a fork, and with or without a madsim host.
+//! The seed determines the run. The run hash must be the same in a second run, in a fork of the simulation, and inside
+//! or outside a madsim runtime.
 
 use crate::probe::busy::{run, workload};
 use crate::probe::*;
@@ -118,7 +119,7 @@ fn a_world_is_send_sync_and_clone() {
 
 #[test]
 fn a_fixed_run_has_its_recorded_hash() {
-    // The run hash depends on the encoding of events, on latencies and on simulated CPU costs, but never on the
-    // machine, the build or a madsim host.
+    // The run hash depends on the encoding of events, on latencies and on simulated CPU costs. It never depends on the
+    // machine, on the build, or on whether the test runs inside a madsim runtime.
     assert_eq!(run(&mut workload(11), 3, |_, _| ()), (643, 8842478917524565619));
 }

@@ -351,7 +351,8 @@ proptest! {
         prop_assert!(whole.starts_with(&left));
         prop_assert!(left.len() >= least);
         if cut {
-            // Truncated data reappears after a power loss only if flushing a directory does not commit the truncation.
+            // Truncated data can reappear after a power loss only on a strict file system, where flushing a directory
+            // does not make the truncation durable.
             prop_assert!(left.len() == least || strict && left.len() == flushed * 10);
         }
     }

@@ -5,10 +5,12 @@ use crate::vectors::{VERSIONS, at, covers};
 use kafka::era::Era;
 use kafka::error::KafkaError;
 
-/// The errors that old Kafka releases classified differently, each with those releases. `KafkaError` uses the newer
-/// classification in all releases, which is harmless: no simulated broker returns the first error to such an old
-/// client, the idempotence code handles the second, and producers retried after the third even before it was marked
-/// retriable.
+/// The errors that old Kafka releases classified differently, each with the range of those releases. `KafkaError` uses
+/// the newer classification in all releases. This is harmless for these reasons:
+///
+/// - No simulated broker returns `ReplicaNotAvailable` to such an old client.
+/// - The producer's idempotence code handles `DuplicateSequenceNumber`.
+/// - Producers retried after `ConcurrentTransactions` even before that error was marked retriable.
 const CLASSIFIED_DIFFERENTLY: [(KafkaError, &str); 3] = [
     (KafkaError::ReplicaNotAvailable, "0.10.2.2-2.5.1"),
     (KafkaError::DuplicateSequenceNumber, "0.11.0.3"),

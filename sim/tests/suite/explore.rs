@@ -1,6 +1,6 @@
-//! Tests `trial explore`. Random fault plans are generated identically on every machine, are valid in every release,
-//! and stay within their fault budget. A failing trial replays to the same hash, and a general-purpose profile finds a
-//! known bug.
+//! Tests `trial explore`, which runs randomly generated fault plans. The plans must be identical on every machine, be
+//! valid in every Kafka release, and stay within their limit on faults. Replaying a failed run must give the same run
+//! hash, and a general-purpose profile must find a known bug.
 
 use kafka::era::Era;
 use proptest::prelude::*;
@@ -161,9 +161,9 @@ fn the_durability_profile_has_plans_with_and_without_damaged_machines() {
 
 #[test]
 fn generated_plans_have_their_recorded_hashes() {
-    // These hashes change when the generator of random fault plans changes. The earlier generator must then be kept, so
-    // that replay lines that were already printed still work: see `plan_of_its_time`. The earliest replay lines used
-    // fixed timer phases.
+    // These hashes change when the generator of random fault plans changes. In that case, keep the earlier generator
+    // too, so that the `trial replay` commands that users have saved still work: see `plan_of_its_time`. The hashes are
+    // computed with `Phases::Fixed`, which the earliest of these commands used.
     let hash = |profile, seed| {
         let era = Era::parse("2.8.1").expect("a release");
         let drawn = plan::draw(&era, &[], profile, seed).scenario;
@@ -209,8 +209,8 @@ fn the_replay_line_in_the_manual_still_fails() {
 #[test]
 fn rare_failures_of_the_newest_release_have_their_causes() {
     let question = question("4.4.0", Profile::Everything);
-    // In the failure of seed 10742, a controller continues to read a metadata log whose batches end at different
-    // offsets.
+    // With seed 10742, a controller continues to read a metadata log whose batch boundaries differ from those that it
+    // read before.
     for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
         let failure = question.attributed_trial(seed).failure.expect("the run fails");
         let causes = format!("{:?}", failure.attribution.expect("an attribution was requested"));
@@ -242,7 +242,8 @@ fn a_failing_trial_replays_to_the_same_hash() {
 
 #[test]
 fn a_known_bug_is_found_and_the_release_with_its_fix_holds() {
-    // KAFKA-13141: 2.8.0 counts the offset of a fetch even if the response reports a diverging epoch.
+    // KAFKA-13141: in 2.8.0, the leader updates a follower's fetch offset even if the fetch response reports a
+    // diverging epoch.
     let about =
         |era| Question { properties: vec!["weak-isr".to_owned()], ..question(era, Profile::Elections) };
     let (flawed, fixed) = (about("2.8.0"), about("2.8.1"));
@@ -294,7 +295,8 @@ fn every_fault_kind_of_a_profile_is_generated() {
 
 #[test]
 fn plans_from_before_controller_faults_can_still_be_generated() {
-    // This replay line must still work, although it predates the generation of controller faults in `trial explore`.
+    // This `trial replay` command must still work, although it was printed before `trial explore` could generate
+    // controller faults.
     let line = "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d";
     let asked = line::read(&[line.to_owned()]).expect("a valid replay line");
     let drawn = asked.plan_of_its_time().0;
@@ -338,7 +340,8 @@ fn every_liveness_property_exists() {
     }
 }
 
-/// Returns the seed of each failing trial, and the known bug or release rule to which its failure is attributed.
+/// Returns the seed of each random run that fails, and the cause of the failure: a known bug or a release-dependent
+/// rule.
 fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, String)> {
     let outcomes = seeds.map(|seed| question.attributed_trial(seed));
     let failing = outcomes.filter_map(|outcome| Some((outcome.seed, outcome.failure?)));
@@ -357,7 +360,7 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
         all.len() == 3 && all.iter().all(|(_, text)| text.contains("KAFKA-13141 (diverging-fetch)")),
         "{all:?}"
     );
-    // The cause to which a failure is attributed does not depend on the trials that ran before it.
+    // The cause that is reported for a failing random run does not depend on which other seeds ran before.
     for (seed, text) in all.iter().rev() {
         assert_eq!(attributed(&question, *seed..seed + 1), [(*seed, text.clone())]);
     }
@@ -431,7 +434,8 @@ fn explore(arguments: &[&str], found: &std::path::Path) -> (Option<i32>, String,
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-/// Returns the first seed whose trial of 2.8.0 violates one property and later another, with the two properties.
+/// Returns the first seed whose random run in Kafka 2.8.0 violates one property and later another. Also returns the two
+/// properties.
 fn two_in_turn() -> (u64, [&'static str; 2]) {
     let question = question("2.8.0", Profile::Elections);
     let in_turn = |seed: u64| {
@@ -476,7 +480,8 @@ fn no_failing_trial_is_lost_and_no_file_is_overwritten() {
     let second = format!("2.8.0-elections-{seed}-2.json");
     assert_eq!(there("found"), [second.clone(), name.clone()]);
 
-    // If a file cannot be written, the search continues and still prints the replay line.
+    // If a file cannot be written, `trial explore` continues, and still prints the `trial replay` command for the
+    // failure.
     let clash = directory.path().join("clash");
     std::fs::create_dir_all(clash.join(&name)).expect("a directory blocks the file name");
     let (code, said, errors) = explore(&[&one[..6], &["--trials", "3"]].concat(), &clash);
@@ -512,7 +517,8 @@ fn no_failing_trial_is_lost_and_no_file_is_overwritten() {
             command.arg("replay").args(arguments).env("NO_COLOR", "1").output().expect("the run starts");
         String::from_utf8(output.stdout).expect("the bytes are UTF-8")
     };
-    // The printed story ends where the requested property is violated. The list of all violations follows the story.
+    // The printed events end at the violation of the property that the user selected. A list of all violations is
+    // printed after the events.
     let tells = |said: &str, property: &str| {
         let lists = [first, asked].map(|property| said.find(&format!("\n{property} at ")));
         let story = &said[..lists.into_iter().flatten().min().unwrap_or(said.len())];

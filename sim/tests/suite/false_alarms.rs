@@ -1,6 +1,8 @@
-//! Tests correct behaviour that the checkers must not report as a violation: a consume-transform-produce loop
-//! (`transform`) with slow processing, a static member in a new process, and operator commands that have caused false
-//! alarms in random fault plans.
+//! Tests three kinds of correct behaviour that the property checkers must not report as a violation:
+//!
+//! - a consume-transform-produce loop (`transform`) with slow processing,
+//! - a static group member that restarts in a new process,
+//! - operator commands that have caused false alarms in random fault plans.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;

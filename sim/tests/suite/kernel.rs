@@ -264,8 +264,8 @@ fn every_event_is_counted_once_and_numbered_in_order() {
     while let Some(event) = world.step(Time(50_000)) {
         numbers.push(event.0);
     }
-    // The nine events are three node starts, the connect command, the SYN, the completed connection, the send command,
-    // the request and the response.
+    // The nine events are three node starts, the connect command, the TCP SYN, the completed connection, the send
+    // command, the request and the response.
     assert_eq!(numbers, (0..9).collect::<Vec<_>>());
     assert_eq!((world.events(), world.now()), (9, Time(50_000)));
 }

@@ -11,8 +11,8 @@ fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name)
 }
 
-/// Returns an exploration of an old Kafka release in which some trials fail, with a small budget for shrinking
-/// failures.
+/// Returns a configuration of `trial::explore` for an old Kafka release, in which some of the random runs fail. Its
+/// budget for shrinking the failures is small.
 fn old() -> ExploreCheck {
     trial::explore("elections").era("0.10.2").property("candidate-completeness").shrink(30)
 }
@@ -47,7 +47,7 @@ fn run_counts_failing_trials_and_writes_nothing() {
     let first = report.failing[0].seed;
     let from_there = old().from_seed(first).trials(1).run().expect("the check is valid");
     assert_eq!(from_there.failing[0].hash, report.failing[0].hash);
-    // By default the trials start at seed 1, like those of `trial explore`.
+    // By default, the first random run uses seed 1, as in `trial explore`.
     let from_one = old().from_seed(1).trials(40).run().expect("the check is valid");
     assert_eq!(from_one.summary.hash, report.summary.hash);
 }

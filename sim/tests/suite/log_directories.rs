@@ -252,10 +252,10 @@ fn settings(facts: &Value) -> TopicConfig {
     config
 }
 
-/// Repeats the real broker's operations on a simulated log, and asserts that the files are equal. Every batch is
-/// appended. Then the
-/// broker is shut down cleanly, started, killed, started and shut down cleanly again; in `leader-epochs`, batches are
-/// appended between these restarts. Records are deleted from the start of the log if the recorded cluster deleted them.
+/// Repeats the real broker's operations on a simulated log, and asserts that the files are equal. First, every batch is
+/// appended. Then the broker is shut down cleanly, started, killed, started and shut down cleanly again. In the case
+/// `leader-epochs`, batches are appended between these restarts. Records are deleted from the start of the log if the
+/// recorded cluster deleted them.
 fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
     let facts = facts("log-dir", case);
     let config = settings(&facts);
@@ -318,16 +318,17 @@ fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
     log
 }
 
-/// Whether the simulated log wrote this producer snapshot. If it did, the contents must equal Kafka's. Kafka also
-/// writes a snapshot without producers, for example after they expired: the records of these logs already had old
-/// timestamps when they were written.
+/// Returns whether the simulated log also wrote this producer snapshot of real Kafka, and asserts that the contents are
+/// equal if it did. Only a snapshot without producers may be missing. Kafka writes such a snapshot, for example, after
+/// all producers have expired. That can happen in these logs, because their records were written with old timestamps.
 fn has_snapshot(case: &str, name: &str, bytes: &[u8], disk: &SimDisk) -> bool {
     let known = producer_state::decode(bytes).expect("data written by Kafka can be decoded");
     let Some(ours) = disk.read_path(&format!("{LOG_DIRECTORY}/{case}-0/{name}")) else {
         assert!(known.is_empty(), "{case}/{name}");
         return false;
     };
-    // Kafka writes several producers in hash map order, so they are compared after decoding.
+    // If a snapshot has several producers, Kafka writes them in hash map order. Such snapshots are therefore decoded
+    // before they are compared.
     match known.len() {
         0 => {}
         1 => assert_eq!(ours, bytes, "{case}/{name}"),
@@ -588,9 +589,9 @@ fn info(batch: &RecordBatch) -> BatchInfo {
     BatchInfo::of(&batch.header)
 }
 
-/// Returns the message sets that a 0.10.2 producer sent in each step, rebuilt from the records. Our compression library
-/// produces different bytes, so a compressed entry is taken from the recorded log, without the fields that the broker
-/// set.
+/// Returns the message sets that a 0.10.2 producer sent in each step, rebuilt from the records. A compressed entry
+/// cannot be rebuilt, because our compression library produces different bytes than Kafka's. Such an entry is copied
+/// from the recorded log, without the fields that the broker set.
 fn sent_in_v1(case: &str, facts: &Value) -> Vec<RecordSet> {
     let steps = facts["steps"].as_array().expect("steps");
     let records = steps.iter().map(|step| {

@@ -101,7 +101,8 @@ fn a_power_failure_loses_unflushed_data() {
         assert!(
             opened.logs.iter().all(|(_, log, report)| log.end_offset() == Offset(3) && report.cut_bytes == 0)
         );
-        // Kafka makes the rename of the latest checkpoint file durable only since 3.0, so older releases lose the file.
+        // Before 3.0, Kafka does not flush the directory after it renames a new checkpoint file into place. The power
+        // loss therefore discards the checkpoint in those releases.
         let known = opened.high_watermarks.len();
         assert_eq!(known, if release == "3.9.1" { 2 } else { 0 }, "{release}");
     }

@@ -401,7 +401,7 @@ fn segments_below_the_start_offset_are_deleted_except_the_last() {
     let read = log.read(Offset(all[1] + 1), END, 1, true, &mut disk).expect("the offset is in the log");
     assert_eq!(read[0].header.base_offset, Offset(all[1]), "the whole batch is returned");
 
-    // With the start offset at the log end, the last segment stays and appends continue.
+    // When the log start offset reaches the log end offset, the last segment is not deleted and appends still work.
     log.advance_start_offset(log.end_offset(), &mut disk).expect("the offset is in the log");
     assert_eq!(log.delete_old_segments(&mut disk), Ok(all.len() - 2));
     assert_eq!(bases(&log), all[all.len() - 1..]);

@@ -57,7 +57,8 @@ fn after_a_kill_the_batches_and_indexes_are_unchanged() {
     assert_eq!((report.from, report.segments, report.cut_bytes), (Some(Offset(0)), 3, 0));
     let last_index = format!("{LOG_DIRECTORY}/orders-0/00000000000000000012.timeindex");
     for (before, after) in before.iter().zip(contents(&disk)) {
-        // Skips the active segment's time index, to which recovery adds the entry that a close would have added.
+        // Skips the active segment's time index, because recovery adds one entry to it. A clean shutdown would have
+        // added the same entry.
         if before.0 != last_index {
             assert_eq!(*before, after);
         }
@@ -192,8 +193,8 @@ fn a_malformed_epoch_checkpoint_is_rejected() {
     assert!(matches!(open(UNCLEAN, &config, &mut disk), Err(LogError::Corrupt)));
 }
 
-/// A truncation is not flushed. If flushing another file does not make it durable, a power failure may undo it. The
-/// batches that were flushed after the truncation must survive.
+/// The log does not flush a truncation. A power failure may therefore undo the truncation, unless the flush of another
+/// file has made it durable. Batches that were appended and flushed after the truncation must survive in either case.
 #[test]
 fn an_undone_truncation_does_not_lose_later_flushed_batches() {
     let mut disk = disk();

@@ -1,6 +1,8 @@
-//! Tests the bug catalogue (`trial museum`). Every listed bug is reproduced by its scenario and fixed by its
-//! release-dependent rule (the `scenarios` test checks for missing bugs). A search adds to the trial counts in the
-//! results file, and an invalid results file gets one clear error.
+//! Tests the bug catalogue (`trial museum`). Every listed bug is reproduced by its scenario, and disappears when the
+//! scenario is run with the fixed behaviour. (The `scenarios` test checks that no bug is missing from the list.)
+//!
+//! Also tests the catalogue's results file. New random runs are added to the counts in the file, and an invalid file
+//! causes one clear error.
 
 use crate::pages;
 use kafka::era::{Era, Release};
@@ -51,7 +53,7 @@ fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
     let (line, fails_by) =
         catches.into_iter().next().expect("records that are acknowledged too early are lost");
     assert!(line.to_string().contains("rule=planted=acked-at-once") && !fails_by.is_empty());
-    // Without a deliberately planted bug, no trial fails.
+    // No randomly generated run fails unless a bug is deliberately planted.
     assert!((0..40).all(|trial| found_by(newest, "none", trial).is_none()));
 }
 
@@ -72,8 +74,8 @@ fn the_museum_page_shows_the_results_file() {
     pages::part("docs/museum.md", "museum", &table, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Returns the number of trials and the CPU time of an exploration profile, summed over all releases in a category of
-/// the bug catalogue.
+/// Returns the number of random runs and the CPU time that were spent on one `trial explore` profile. Both are summed
+/// over all Kafka releases in one category of the bug catalogue.
 fn cost(book: &Book, wing: Wing, profile: usize) -> (u64, u64) {
     let profiles = wing.profiles().len() as u64;
     let own = |trials: u64| trials / profiles + u64::from(trials % profiles > profile as u64);
@@ -137,13 +139,15 @@ fn a_continued_run_gives_the_same_results_as_a_single_run() {
     let output = museum(&["--format", "markdown"], &once);
     assert!(output.status.success() && output.stdout.starts_with(b"| bug |"));
     assert_eq!(std::fs::read_to_string(&once).expect("the file exists"), before);
-    // If the fingerprint in the results file differs, its trial counts are stale, and the next search counts from zero.
+    // The results file has a fingerprint of everything that its counts depend on. If that fingerprint is out of date,
+    // the counts are stale, and `trial museum --trials` counts from zero again.
     let book = Book::parse(&before).expect("the text is a results file");
     let stale = before.replace(&book.rungs[0].fingerprint, "0123456789abcdef");
     std::fs::write(&once, stale).expect("the file can be written");
     let output = museum(&[], &once);
     assert!(String::from_utf8_lossy(&output.stdout).contains("* stale"));
-    // A search with fewer trials does not overwrite stale counts in the results file, unless `--anew` is given.
+    // Unless `--anew` is given, `trial museum` refuses to replace stale counts in the results file with the counts of
+    // fewer random runs.
     let before = std::fs::read_to_string(&once).expect("the file exists");
     let one = ["--trials", "10", "--era", "2.8.0", "--wing", "replication"];
     let output = museum(&one, &once);
@@ -162,7 +166,8 @@ fn a_continued_run_gives_the_same_results_as_a_single_run() {
             && text.contains("10 trials in one release: 0 unattributed"),
         "{text}"
     );
-    // A planted bug that no trial found affects the exit code only with `--planted`.
+    // If no random run detected one of the planted bugs, `trial museum` changes its exit code only when `--planted` is
+    // given.
     let mut book = Book::parse(&timeless(&once)).expect("the text is a results file");
     book.planted.push(Mutation {
         mutation: "found-by-nothing".to_owned(),

@@ -1,5 +1,5 @@
-//! Tests scenarios with mistakes that proptest generates. No text makes the parser panic, no accepted scenario makes a
-//! run panic or hang, and the schema accepts everything that the parser accepts.
+//! Tests scenario files into which proptest has introduced mistakes. The parser must never panic. A scenario that the
+//! parser accepts must run without a panic or a hang, and must also be valid under the JSON schema.
 
 use crate::json_files;
 use proptest::prelude::*;
@@ -94,7 +94,8 @@ proptest! {
         let checked = parse(Source::of("mutated.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
         if let Ok(value) = serde_json::from_str::<Value>(&text) {
             let accepted = Schema::new().accepts(&value);
-            // Duplicate keys are lost in `value`, so the schema may accept a file that the parser rejects.
+            // Parsing into `value` discards duplicate keys. The schema may therefore accept a file that the scenario
+            // parser rejects.
             prop_assert!(accepted || checked.is_err(), "the parser accepts what the schema does not");
         }
         match checked {

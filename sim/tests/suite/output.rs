@@ -57,7 +57,7 @@ fn no_output_has_control_characters_or_bidirectional_overrides() {
     }
 }
 
-/// Every command that writes to a file that the user names, and how that file starts.
+/// Every command that writes to a file named by the user, with the text that the written file must start with.
 const WRITERS: [(&str, &str); 5] = [
     ("view x.json -o out.json", "<!doctype html>"),
     ("sweep x.json --set linger.ms=0,1 --format html -o out.json", "<!doctype html>"),

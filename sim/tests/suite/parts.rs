@@ -1,5 +1,5 @@
-//! Tests an exploration that is split into parts with `--part`. The combined results of the parts equal those of the
-//! whole search, even if a part is killed or repeated. Also runs the manual's examples of split searches.
+//! Tests splitting `trial explore` into parts with `--part`. The combined results of the parts must equal the results
+//! of one unsplit command, even if a part is killed or repeated. Also runs the manual's examples of `--part`.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 const TRIAL: &str = env!("CARGO_BIN_EXE_trial");
-/// The arguments of a `trial explore` search in which some trials fail.
+/// The arguments of a `trial explore` command in which some of the random runs fail.
 const SEARCH: &str = "explore --era 0.10.2 --profile elections --trials 9 --jobs 1";
 
 fn command(program: &str, directory: &Path) -> Command {
@@ -32,7 +32,8 @@ fn trial(directory: &Path, words: &str, code: i32) -> String {
     ends(command(TRIAL, directory).args(words.split(' ')), code)
 }
 
-/// Parses the JSON summary in the last line of the output, without the fields that depend on how the search was run.
+/// Parses the JSON summary in the last line of the output of `trial explore`. Removes the fields that describe the
+/// duration, an interruption and the split into parts.
 fn summary(said: &str) -> Value {
     let mut summary: Value = serde_json::from_str(said.lines().last().expect("a line")).expect("JSON");
     let own = ["millis", "interrupted", "parts", "missing_parts", "longest_part_millis"];
@@ -124,8 +125,8 @@ fn parts_of_different_searches_are_rejected() {
     }
 }
 
-/// Returns the manual's example script that contains the text `with`, reduced to a search in three parts of one trial
-/// each.
+/// Returns the manual's example script that contains the text `with`. The script is shortened so that `trial explore`
+/// has three parts, each with one random run.
 #[cfg(unix)]
 fn example(with: &str) -> String {
     let page = include_str!("../../../docs/exploring.md");
@@ -139,8 +140,8 @@ fn example(with: &str) -> String {
     text.replace("1000000", "3").replace("100", "3").replace("/results/", "")
 }
 
-/// Runs a script once for each part of a split search, with the part's index in the environment variable `variable`.
-/// Asserts that no part is missing.
+/// Runs a script once for each part of a `trial explore` run that is split with `--part`. The script gets the index of
+/// the part in the environment variable `variable`. Asserts that no part is missing afterwards.
 #[cfg(unix)]
 fn is_whole_after(script: &str, variable: &str, indexes: std::ops::RangeInclusive<u32>) {
     let directory = tempfile::tempdir().expect("a directory");

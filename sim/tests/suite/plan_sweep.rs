@@ -1,5 +1,5 @@
-//! Checks that random fault plans use every kind of scenario step and every client option, and that a plan gives the
-//! same run hash from its replay line and from its scenario file.
+//! Checks that random fault plans use every kind of scenario step and every client option. Also checks that a plan has
+//! the same run hash whether it is run with `trial replay` or from its scenario file.
 
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
@@ -85,15 +85,15 @@ fn plans_use_every_verb_and_every_client_option() {
     assert_eq!(unused, excused, "generate it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
 }
 
-/// Regenerates the random fault plan of a replay line and runs it as `trial explore` does. Then runs its scenario file
-/// as `trial run` does. Both runs must have the same hash.
+/// Regenerates the random fault plan that the arguments of `trial replay` identify, and runs the plan as `trial
+/// explore` does. Then runs the plan's scenario file as `trial run` does. Both runs must have the same hash.
 fn replay(words: &str) {
     let asked = line::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
     let (_, plan) = asked.plan_of_its_time();
     let (explored, realised) = realise_to_its_end(&plan, asked.seed, &mut || (), &mut |_| true);
     if explored.unmet.is_some() {
-        // The random fault plan exceeded its run budget. A scenario file has no such budget, so the runs cannot be
-        // compared.
+        // The random fault plan was stopped because it exceeded the resource limits of `trial explore`. A scenario file
+        // is run without those limits, so the two runs cannot be compared.
         return;
     }
     let file = parse(Source::of("found.json", &write(&realised))).and_then(|file| validate(file, None, &[]));
@@ -104,8 +104,8 @@ fn replay(words: &str) {
 
 #[test]
 fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
-    // The busy-looping consumer of KAFKA-10134 emits diagnostic events (`Note`). `trial explore` counts them and a
-    // replay does not, which must not change the run hash.
+    // The busy-looping consumer of KAFKA-10134 emits diagnostic events (`Note`). `trial explore` counts these events,
+    // and `trial replay` does not. Both commands must still compute the same run hash.
     replay("era=2.6.0 profile=groups seed=1 plan=8e19d2df07fafbed");
 }
 

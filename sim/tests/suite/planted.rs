@@ -1,11 +1,12 @@
 //! Checks that deliberately planted bugs are detected. A planted bug removes one safety check from the newest Kafka
-//! release. Within a few random trials, a property must be violated that holds in the same trial without the bug.
+//! release. Within a few randomly generated runs, one run must violate a property. The same run without the bug must
+//! not violate that property.
 //!
 //! These tests cover the bugs that are found quickly. `trial museum --planted --trials N` searches for all of them.
 
 use trial::museum::planted::{found_by, mutations};
 
-/// The maximum number of random trials per planted bug. The trials cycle through the exploration profiles.
+/// The maximum number of randomly generated runs per planted bug. The runs use each `trial explore` profile in turn.
 const TRIALS: u64 = 400;
 
 /// The planted bugs that are found quickly, in four groups: brokers, logs and elections, clients, and the quorum.

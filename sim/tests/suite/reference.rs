@@ -16,8 +16,9 @@ struct Section {
     heading: &'static str,
     /// The page with examples for this section, relative to `docs/reference/`.
     examples: &'static str,
-    /// The steps or conditions at which this section starts, in the order of the JSON schema. Every other entry belongs
-    /// to the section of the entry before it, so a new step or condition usually needs no change here.
+    /// The names of the steps or conditions that start this section. The page takes all names in the order of the JSON
+    /// schema, and puts a name that no section lists into the same section as the previous name. A new step or
+    /// condition therefore usually needs no change here.
     starts: &'static [&'static str],
 }
 

@@ -136,8 +136,8 @@ fn cell(text: &str) -> String {
 }
 
 fn property(info: &PropertyInfo) -> String {
-    // A property's first release is printed only if a Kafka release introduced the checked mechanism. Otherwise the
-    // property's description or its exceptions say where it applies.
+    // Prints "from RELEASE on" only for a protocol invariant that a specific Kafka release introduced. For any other
+    // property, the description or the list of exceptions says which releases it applies to.
     let is_of_releases = RELEASES.contains(&info.since) && info.since != Release::FIRST;
     let since = match info.kind {
         PropertyKind::Mechanism if is_of_releases => format!("from {} on: ", info.since),

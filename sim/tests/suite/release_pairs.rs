@@ -1,8 +1,8 @@
 //! Checks that the upgrade report `trial eras A..B` works for every pair of Kafka release lines.
 //!
-//! The report runs scenarios in one release with the release-dependent rules of the other. Instead of doing that for
-//! every pair, the quick tests run each release line's rules, and each value of each rule, with ZooKeeper and with
-//! KRaft.
+//! The report runs scenarios in one release, but with the release-dependent rules of the other release. Doing this for
+//! every pair is slow. The quick tests instead run the rules of each release line, and each value of each rule, once
+//! with ZooKeeper and once with KRaft.
 
 use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::Rules;

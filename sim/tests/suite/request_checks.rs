@@ -1,6 +1,10 @@
-//! Tests runs whose outcome depends on how a broker validates a request before a coordinator or controller handles it,
-//! on the controller's release, or on a producer epoch or sequence number close to its limit. The rejections of each
-//! API are tested in `src/broker/cluster_tests/refusals.rs`.
+//! Tests runs whose outcome depends on one of the following:
+//!
+//! - how a broker validates a request before a coordinator or controller handles the request,
+//! - the controller's Kafka release,
+//! - a producer epoch or sequence number that is close to its maximum.
+//!
+//! The rejections of each API are tested in `src/broker/cluster_tests/refusals.rs`.
 
 use kafka::era::{Era, RELEASES};
 use serde_json::{Value, json};
@@ -218,8 +222,8 @@ fn no_operator_verb_stops_a_broker_when_the_controller_is_older() {
                 cluster["clients"] = json!({ "producer-1": { "transactional.id": "shop" } });
             }
             if has_zookeeper && older.has_zookeeper() {
-                // Brokers of 0.10.2 cannot share a simulated cluster with later releases, so all brokers then get that
-                // release.
+                // A simulated cluster cannot mix 0.10.2 brokers with brokers of later releases. If the older release is
+                // 0.10.2, all brokers therefore run 0.10.2.
                 let who = if has_transactions { "broker-0" } else { "brokers" };
                 cluster["eras"] = json!({ who: line });
             } else if !has_zookeeper

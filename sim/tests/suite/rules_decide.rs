@@ -277,7 +277,8 @@ fn hash(ready: &Ready, era: &Era) -> Option<u64> {
     run(ready, era, 0, false).ok().map(|result| result.hash)
 }
 
-/// Caches the hash of each scenario in each of its releases, for all tests in this file.
+/// Caches the run hash of each scenario in each Kafka release that the scenario lists. All tests in this file share the
+/// cache.
 static HASHES: Mutex<BTreeMap<(usize, usize), Option<u64>>> = Mutex::new(BTreeMap::new());
 
 /// The scenarios that the tests search for a run that depends on a given value of a release-dependent rule.
@@ -308,8 +309,8 @@ impl Seen {
         self.decides_in(likely.into_iter().chain(tell).chain(others), rule, value)
     }
 
-    /// Finds a scenario whose run depends on this value of `rule`. Searches only the scenarios whose `read` list names
-    /// the rule, or a KIP or issue that changed it.
+    /// Finds a scenario whose run depends on this value of `rule`. Searches only the scenarios whose `read` list (their
+    /// references) names the rule, or names a KIP or Kafka issue that changed the rule.
     fn decides_where_told(&self, rule: &RuleInfo, value: &str) -> Option<(usize, Era)> {
         let is_about = |read: &String| {
             let sources = rule.values.iter().flat_map(|value| value.source.split([' ', ',']));
@@ -363,8 +364,8 @@ fn every_rule_value_decides_a_scenario_second_half() {
 fn all_decide(half: usize) {
     let seen = Seen::new();
     let mut never = Vec::new();
-    // Skips the planted bugs, which no release has and `planted.rs` tests, and the KRaft quorum rules, which have a
-    // separate test.
+    // Skips two kinds of release-dependent rule. The rules that plant deliberate bugs apply to no release, and are
+    // tested in `planted.rs`. The KRaft quorum rules have a separate test.
     let left_out = [vec!["planted"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
     for rule in rules.skip(half).step_by(2) {

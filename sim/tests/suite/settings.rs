@@ -15,10 +15,12 @@ use trial::scenario::run::{RunResult, run};
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// The releases to try with ZooKeeper and with KRaft. Each setting is tested in the first release that has it.
+/// The Kafka releases to try with ZooKeeper and with KRaft. Each setting is tested in the first listed release that has
+/// the setting.
 const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft", &["4.4", "3.9"])];
 
-/// The only setting that is validated but changes nothing: it must repeat the id in the broker's name.
+/// The only setting that is validated but has no effect on a run. Its value must equal the number in the broker's name,
+/// such as 1 for `broker-1`.
 const ONLY_CHECKED: &str = "broker.id";
 
 fn read(file: &str) -> String {
@@ -31,7 +33,8 @@ struct Row {
     name: String,
     value: String,
     scenario: String,
-    /// Other settings that the node gets both in the run with the tested setting and in the run without it.
+    /// Additional settings for the node. The test compares a run with the tested setting and a run without it, and both
+    /// runs use these additional settings.
     others: Vec<(String, String)>,
 }
 
@@ -174,8 +177,8 @@ fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str
     replicas.map(|replica| replica.expect("each broker has a replica").log.config().clone()).collect()
 }
 
-/// Every way to set a topic-level setting must result in the same log config as the corresponding broker setting, whose
-/// effect on a run its row in `rows.tsv` shows.
+/// Every way to set a topic-level setting must result in the same log config as the corresponding broker setting. The
+/// effect of that broker setting on a run is tested separately, by its row in `rows.tsv`.
 #[test]
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (mut of_brokers, mut of_topic) = (json!({}), json!({}));
@@ -188,8 +191,8 @@ fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     for name in Definition::all(ConfigKind::Topic).iter().map(|definition| definition.name) {
         assert_eq!(has_an_effect(ConfigKind::Topic, name), of_topic.get(name).is_some(), "{name}");
     }
-    // KRaft is also tested in 3.9, which has no eligible leader replicas and therefore lets one broker have its own
-    // `min.insync.replicas`.
+    // KRaft is also tested in 3.9. That release has no eligible leader replicas, so it allows `min.insync.replicas` to
+    // be set for a single broker.
     for (controller, release) in [("zookeeper", "3.9"), ("kraft", "3.9"), ("kraft", "4.4")] {
         let configs = |cluster: Value, steps: &[Value]| log_configs(&cluster, steps, controller, release);
         let default = configs(json!({}), &[]).remove(0);

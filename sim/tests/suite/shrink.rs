@@ -55,8 +55,8 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
         let causes = reason.cure().map(Cure::causes).unwrap_or_default();
         assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*fix], "{name}: {reason}");
     }
-    // No release-dependent rule represents a changed config default, so the failure is attributed to the release that
-    // changed the default.
+    // Changes of config defaults are not modelled as release-dependent rules. The reported fix for this failure is
+    // therefore the Kafka release that changed the default.
     let unclean = case("election/unclean.json", "0.10.2");
     let (failure, reason, _) = diagnose(&unclean, None).expect("the run fails");
     assert_eq!(failure.name(), "unclean-election");

@@ -7,9 +7,10 @@ use trial::scenario::run::{run, run_measured};
 use trial::scenario::source::Source;
 use trial::scenario::validate::{Ready, validate};
 
-/// One measurement: the consumer's release, its fetch size, its request timeout if not the default, and the number of
-/// 1,000-byte records per batch. Then, if they were measured: the records that a real consumer read in 25 s, and the
-/// milliseconds until its first record, including its startup.
+/// One measurement with a real consumer. The first values are the consumer's release, its fetch size, its request
+/// timeout (if not the default), and the number of 1,000-byte records per batch. The last two values are optional: the
+/// number of records that the consumer read in 25 s, and the milliseconds until its first record, including its
+/// startup.
 type Measured = (&'static str, u32, Option<u32>, u32, Option<u64>, Option<u64>);
 
 const FLOWS: &[Measured] = &[

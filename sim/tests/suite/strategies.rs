@@ -59,7 +59,8 @@ fn a_plan_shrinks_to_the_step_that_the_predicate_needs() {
 
 #[test]
 fn a_plan_shrinks_to_the_steps_that_its_run_needs() {
-    // The property under test, "no record is ever acknowledged", is false, and one record shows that.
+    // The test shrinks a counterexample to the false claim "no record is ever acknowledged". One record is enough to
+    // disprove that claim.
     let acked = |plan: &Plan| plan.run().longest_wait.is_some();
     let mut runner = runner();
     let strategy = plans("network").era("3.9");

@@ -361,7 +361,7 @@ fn only_rules_decide_by_the_values_of_a_rule() {
 
 #[test]
 fn scenarios_and_snapshots_mirror_each_other() {
-    // A scenario that prints no story for any release (a benchmark) has only a snapshot of its table of results.
+    // A benchmark scenario prints no story (list of events) for any release. Its only snapshot is the table of results.
     let scenarios: Vec<(String, bool)> = files("scenarios", "json")
         .into_iter()
         .map(|(name, text)| {
@@ -396,8 +396,8 @@ fn scenarios_and_snapshots_mirror_each_other() {
 
 #[test]
 fn every_about_line_fits_the_width_of_a_story() {
-    // The printed story indents a scenario's `about` lines by two columns, and wraps longer lines in the middle of the
-    // text.
+    // The printed story of a run is 120 columns wide, and indents the scenario's `about` lines by two columns. An
+    // `about` line of more than 118 characters would therefore be wrapped.
     const COLUMNS: usize = 118;
     let mut found = Vec::new();
     for (name, text) in files("scenarios", "json") {
@@ -409,8 +409,8 @@ fn every_about_line_fits_the_width_of_a_story() {
     nothing(found, "longer than a line of a story");
 }
 
-/// The printed story of a run must be short enough to read at once. The size limits include the lines that `trial run`
-/// prints around the story.
+/// The story of a run (the list of events that `trial run` prints) must be short enough to read easily. The limit on
+/// the number of lines includes the other lines that `trial run` prints before and after the story.
 #[test]
 fn every_story_fits_150_lines_and_120_columns() {
     const LINES: usize = 150;
@@ -423,8 +423,8 @@ fn every_story_fits_150_lines_and_120_columns() {
         if let Some(wide) = lines.iter().find(|line| line.chars().count() > COLUMNS) {
             found.push(format!("{name}: {} columns: {wide}", wide.chars().count()));
         }
-        // Counts the extra lines of `trial run`: it prints a scenario's first story between two lines that identify the
-        // run, followed by the result of every release between two empty lines.
+        // Counts the lines that `trial run` adds to a scenario's first story: two lines that identify the run, two
+        // empty lines, and one result line for each Kafka release.
         let table = name.trim_end_matches("snap").to_owned() + "eras.snap";
         let eras = |text: &str| body(text).iter().filter(|line| line.starts_with(char::is_numeric)).count();
         let around = snapshots.iter().find(|(name, _)| *name == table).map_or(0, |(_, text)| 4 + eras(text));

@@ -1,4 +1,5 @@
-//! Tests `--timings`, and that the optimization of sending many records at once does not change the results.
+//! Tests the `--timings` flag. Also tests that the simulator's optimization of sending many records at once does not
+//! change the result of a run.
 
 use serde_json::{Value, json};
 use std::process::Command;

@@ -1,5 +1,5 @@
-//! Checks that Trial does not report `as written` for a run that deviated from its scenario file, and that the run's
-//! summary line names what went wrong.
+//! Checks the output for a run that did not go as its scenario file describes. Trial must not report the run as `as
+//! written`, and the summary line must say what went wrong.
 
 use serde_json::{Value, json};
 use std::process::Command;

@@ -28,7 +28,8 @@ use trial::trace::Zoom;
 /// The seeds of the scenario variants that are tested unless `TRIAL_VARIANTS` selects others.
 const USUAL_VARIANTS: Range<u64> = 0..400;
 
-/// Limits the events, simulated time and memory of a scenario variant, which a changed duration could make very long.
+/// Limits the events, simulated time and memory of a randomly changed scenario. Without limits, a changed duration
+/// could make the run very long.
 const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes: Budget::MEMORY };
 
 /// The top-level keys of a scenario file that affect what happens in a run.
@@ -50,8 +51,8 @@ impl Random {
 struct Place {
     /// The value's JSON pointer.
     pointer: String,
-    /// The JSON pointer without array indexes and without digits in keys, so that `clients/producer-1` and
-    /// `clients/producer-2` count as the same kind of location.
+    /// The JSON pointer, with array indexes and the digits in keys removed. For example, `clients/producer-1` and
+    /// `clients/producer-2` then count as the same kind of location.
     kind: String,
 }
 
@@ -118,8 +119,8 @@ impl Corpus {
         Corpus { files, values, releases: releases.into_iter().collect() }
     }
 
-    /// Returns one of the scenario files with one to three random changes, for one release. Its steps are allowed to
-    /// have no effect.
+    /// Returns one of the scenario files with one to three random changes, restricted to one Kafka release. The
+    /// returned scenario allows steps that have no effect.
     fn variant(&self, number: u64) -> Value {
         let random = &mut Random(ChaCha8Rng::seed_from_u64(number));
         let original = random.one_of(&self.files);
@@ -183,8 +184,8 @@ fn releases_of(file: &Value) -> Vec<String> {
     file["verdicts"].as_object().expect("a file has verdicts").keys().cloned().collect()
 }
 
-/// Runs a randomly changed scenario, and returns whether it was valid. For one variant in four, the story of the run is
-/// rendered. The other variants continue past a failed `expect`.
+/// Runs a randomly changed scenario, and returns whether the scenario was valid. One scenario in four also has the
+/// story of its run rendered as text. The other three are run in a mode that continues after a failed `expect` step.
 fn accept_and_run(text: &str, number: u64) -> bool {
     let parsed = parse(Source::of("variant.json", text));
     let Ok(ready) = parsed.and_then(|parsed| validate(parsed, None, &[])) else { return false };

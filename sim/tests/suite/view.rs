@@ -200,7 +200,8 @@ fn causes_of_a_violation_are_lines_of_the_story() {
         })
         .collect();
     assert!(told.iter().any(|text| text.contains("m2")) && told.len() > 3, "{}: {told:#?}", why["of"]);
-    // In the trace, no event is caused by a later event, and the lines of the printed story are in event order.
+    // In the trace, no event may be caused by a later event. The printed lines that describe the events must be in
+    // event order.
     let causes = trace["causes"].as_array().expect("a list");
     assert!(causes.iter().enumerate().all(|(event, back)| back.as_u64().expect("a number") <= event as u64));
     let moments: Vec<u64> = story.iter().map(|line| line["event"].as_u64().expect("an event")).collect();

@@ -1,5 +1,6 @@
-//! Tests the writer of scenario files. A written scenario parses to the same value and has the style of the
-//! repository's files. If a run skips impossible steps, the steps that it executed form a scenario with the same hash.
+//! Tests the code that writes scenario files. Parsing a written file must give the original scenario, and the file must
+//! be formatted like the repository's files. If a run skips impossible steps, a scenario with only the executed steps
+//! must have the same run hash.
 
 use std::path::{Path, PathBuf};
 use trial::scenario::file::{Scenario, Ties};

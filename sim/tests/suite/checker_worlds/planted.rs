@@ -7,8 +7,8 @@ use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 use trial::world::World;
 
-/// The result of a run: the violated properties, in order, and the lost records, each with the declared risk (if any)
-/// under which its loss is not a violation.
+/// The result of a run: the violated properties, in order, and the lost records. A lost record is paired with the
+/// accepted risk that allows its loss, such as `acks=1`, if there is one.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Outcome {
     pub violates: Vec<String>,
@@ -48,8 +48,9 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     Outcome { violates: result.verdict.violates, loses }
 }
 
-/// Runs a scenario in which record `m1` is acknowledged with the ISR {0, 1} and, if `minimum` is 1, `m2` with the ISR
-/// {0}. Then `min.insync.replicas` changes from `minimum` to `then`, and only broker-0 loses its page cache.
+/// Runs a scenario in which record `m1` is acknowledged while the ISR is {0, 1}. If `minimum` is 1, record `m2` is then
+/// acknowledged while the ISR is {0}. Next, `min.insync.replicas` changes from `minimum` to `then`. Finally, broker-0
+/// alone loses its page cache.
 pub fn one_page_cache_is_lost(minimum: u32, then: u32) -> Outcome {
     let second = match minimum {
         1 => r#"{ "produce": { "to": "orders-0", "value": "m2" } }, { "run_until": { "acked": "m2" } },"#,

@@ -308,10 +308,11 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
                 } else if calm && !power_lost {
                     power_lost = true;
                     world.power_off(broker(place), *survives);
-                    // The broker restarts after its session has expired and other brokers have taken over, and nothing
-                    // else fails until it has replicated the lost records again. In ZooKeeper mode Kafka promises no
-                    // more than that: a disk that lost data is not detected, so a replica that is still in the ISR, or
-                    // is its last member, can lead without records that it had acknowledged (KIP-966).
+                    // The broker restarts only after its session has expired and other brokers have taken over. No
+                    // other fault is injected until the broker has replicated the lost records again. In ZooKeeper
+                    // mode, Kafka survives a power loss only under these conditions, because it does not detect that a
+                    // disk lost data. A replica that is still in the ISR, or was its last member, can become the leader
+                    // without records that it had acknowledged (KIP-966).
                     pass(&mut world, plan.settings.session_ms * 2 + wait % 5000);
                     let give_up = world.now() + Micros(60_000_000);
                     while world.now() < give_up {

@@ -43,8 +43,8 @@ struct Row {
     prepare: Vec<Value>,
     /// The steps that make a node send the request.
     cause: Vec<Value>,
-    /// Whether the deletion cannot complete while the message is held. If so, the message is released before the topic
-    /// is created again.
+    /// Whether holding back the message prevents the topic deletion from completing. If so, the message is delivered
+    /// before the topic is created again.
     blocks_deletion: bool,
     /// The scenario steps that check the outcome at the end of the run.
     check: Vec<Value>,

@@ -7,7 +7,8 @@ use trial::scenario::words::Table;
 use trial::why::case::Case;
 use trial::why::failure::Failure;
 
-/// Returns the scenario with as many unrelated additions as possible that leave its failure unchanged.
+/// Adds as many unrelated brokers, clients, steps and so on to the scenario as possible without changing how it fails.
+/// Returns the larger scenario.
 pub fn noisy(case: &Case, failure: &Failure) -> Case {
     let mut case = case.clone();
     let still_fails = |case: &Case| {

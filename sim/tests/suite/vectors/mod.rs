@@ -2,8 +2,8 @@
 
 #![allow(dead_code, reason = "not every test uses every helper")]
 
-/// The Kafka releases from which the reference tables were taken: one per release line up to 3.9, and all from 4.0.1 on
-/// except 4.1.0.
+/// The Kafka releases from which the reference tables were taken. Up to 3.9, the list has one release per release line.
+/// From 4.0.1 on, it has every release except 4.1.0.
 pub const VERSIONS: [&str; 34] = [
     "0.10.2.2", "0.11.0.3", "1.0.2", "1.1.1", "2.0.1", "2.1.1", "2.2.2", "2.3.1", "2.4.1", "2.5.1", "2.6.3",
     "2.7.2", "2.8.2", "3.0.2", "3.1.2", "3.2.3", "3.3.2", "3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1",
