@@ -543,7 +543,7 @@ fn set_overrides_a_setting_without_editing_the_file() {
             "{said}"
         );
     }
-    // With min.insync.replicas=2, the broker does not acknowledge the records while the ISR is too small, so no
+    // With acks=all and min.insync.replicas=2, the first leader acknowledges no record before it is killed, so no
     // acknowledged record is lost.
     for whose in ["min.insync.replicas=2", "orders.min.insync.replicas=2"] {
         let (code, said) = with(&["--set", "acks=all", "--set", whose]);

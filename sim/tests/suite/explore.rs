@@ -209,8 +209,8 @@ fn the_replay_line_in_the_manual_still_fails() {
 #[test]
 fn rare_failures_of_the_newest_release_have_their_causes() {
     let question = question("4.4.0", Profile::Everything);
-    // With seed 10742, a controller continues to read a metadata log whose batch boundaries differ from those that it
-    // read before.
+    // With seed 10742, committed metadata is lost. A controller then continues to read a metadata log whose batches end
+    // at different offsets than before.
     for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
         let failure = question.attributed_trial(seed).failure.expect("the run fails");
         let causes = format!("{:?}", failure.attribution.expect("an attribution was requested"));
