@@ -62,7 +62,7 @@ pub enum MemberCommand {
     SubscribeToPattern(TopicPattern),
     /// Set how the application processes records from this point on.
     Process(Processing),
-    /// Make the application stop calling `poll` (`false`), as if it were busy, or resume polling (`true`).
+    /// With `false`, make the application stop calling `poll`, as if it were busy. With `true`, make it resume polling.
     Poll(bool),
     /// Pause (`true`) or resume (`false`) these partitions. A pause ends when the group revokes the partition.
     Pause(Vec<TopicPartition>, bool),
@@ -138,7 +138,8 @@ pub enum Command {
     ExpireSession(NodeId),
     /// Producer: send these records, in one batch if they fit, to this partition.
     Produce {
-        /// The identifier under which the producer reports the result for these records.
+        /// The identifier of this command. The producer includes it when it reports whether the records were
+        /// acknowledged or failed.
         send: SendId,
         /// The target partition. If its number is unknown, the producer chooses one based on the first record.
         partition: TopicPartition,
@@ -329,10 +330,11 @@ impl CommitError {
 /// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// Producer: it has grouped `count` records of a [`Command::ProduceEach`] together, and will report a single result
-    /// for all of them.
+    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together. The producer will report one
+    /// outcome (acknowledged or failed) for all of them.
     Taken {
-        /// The identifier of the first record, under which the result for the whole group of records is reported.
+        /// The identifier of the first record. The producer reports one outcome (acknowledged or failed) for the whole
+        /// group of records, with this identifier.
         send: SendId,
         /// The target topic.
         topic: Topic,
@@ -360,8 +362,8 @@ pub enum Delivery {
         partition: TopicPartition,
         /// The exception that the application receives.
         error: ClientError,
-        /// Whether any attempt may have appended the records to the log. If so, their outcome is unknown, not a
-        /// definite failure.
+        /// Whether any attempt to send the records may have appended them to the log. If so, the application cannot
+        /// know whether the records were written.
         may_have_been_appended: bool,
     },
     /// Producer: a method of the transaction API has returned or thrown an exception.

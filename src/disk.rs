@@ -45,7 +45,8 @@ pub struct Extent {
     pub header_length: u8,
     /// The bytes after the header.
     pub body: Bytes,
-    /// For a record batch, the cached result of checking its CRC. Code that changes a byte must reset this field.
+    /// If these bytes are a record batch, this is the cached result of its CRC check. Code that changes any of the
+    /// bytes must reset this field.
     pub fits: KnownCrc,
 }
 
@@ -92,8 +93,9 @@ pub trait Disk {
     fn write_at(&mut self, file: FileId, position: u64, bytes: &[u8]) -> Result<(), DiskError>;
     /// Reads up to `length` bytes from `position`; fewer at the end of the file.
     fn read(&mut self, file: FileId, position: u64, length: usize) -> Result<Bytes, DiskError>;
-    /// Reads without copying: returns the extent that starts exactly at `position`, if there is one and it is unchanged
-    /// since it was appended. `None` only means that the caller must use [`Disk::read`].
+    /// Reads without copying. Returns the appended block of bytes ([`Extent`]) that starts exactly at `position`, if
+    /// there is one and it has not changed since the append. `None` is not an error: the caller must then use
+    /// [`Disk::read`].
     fn extent(&mut self, file: FileId, position: u64) -> Result<Option<Extent>, DiskError>;
     /// Truncates a file to `length` bytes.
     fn truncate(&mut self, file: FileId, length: u64) -> Result<(), DiskError>;

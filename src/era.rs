@@ -278,7 +278,8 @@ pub struct UnknownRelease {
 pub enum WhyUnknown {
     /// The version is older than the oldest supported release.
     BeforeTheFirst,
-    /// The minor version exists, but has no such patch release. Holds the minor version and its releases.
+    /// The minor version exists, but the requested patch release does not. The fields are the minor version and its
+    /// existing releases.
     NotOfItsLine(String, Vec<Release>),
     /// The string is not a Kafka version.
     NoVersion,
@@ -304,7 +305,7 @@ impl WhyUnknown {
 }
 
 impl Era {
-    /// Returns a release together with its own release-dependent behaviours, none of them overridden.
+    /// Returns the era of a release: the release with its default behaviours (rules), none of them overridden.
     pub fn of(release: Release) -> Era {
         Era { release, rules: Rules::of(release) }
     }

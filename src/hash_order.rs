@@ -45,7 +45,8 @@ impl HashOrder {
         *era.release.look_up(&since).expect("the table of hash orders starts before every release")
     }
 
-    /// Returns the iteration order of a mutable map whose keys were inserted in the order of `put`.
+    /// Returns the iteration order of a mutable map. The parameter `put` lists the keys in the order in which they were
+    /// inserted.
     pub fn keys<K: JavaHash + Copy>(self, put: impl Iterator<Item = K>) -> Vec<K> {
         let mut keys: Vec<K> = put.collect();
         // A hash table starts with 16 buckets, and doubles when it is three quarters full.
@@ -70,8 +71,8 @@ impl HashOrder {
         keys
     }
 
-    /// Returns the iteration order of a mutable set of partitions. `is_union` means that the set was built as the union
-    /// of two sets, so its table is only as large as they require.
+    /// Returns the partitions in the order in which Kafka iterates over a mutable set of them. `is_union` means that
+    /// Kafka built the set as the union of two sets, so that its hash table is no larger than its elements need.
     fn members(self, partitions: &BTreeSet<TopicPartition>, is_union: bool) -> Vec<TopicPartition> {
         let mut all: Vec<TopicPartition> = partitions.iter().copied().collect();
         match self {
@@ -115,8 +116,9 @@ fn swapped(hash: i32) -> u32 {
     (hash as u32).wrapping_mul(GOLDEN).swap_bytes().wrapping_mul(GOLDEN)
 }
 
-/// Returns the iteration order of an immutable Scala 2.13 map, a trie that branches on five bits of the hash at each
-/// level. Keys that are alone in their branch come first, then the other branches.
+/// Returns the iteration order of an immutable Scala 2.13 map. That map is a trie that branches on five bits of the
+/// hash at each level. At each level, the branches with a single key come first, and the branches with several keys
+/// follow.
 fn in_trie(topics: Vec<Topic>, shift: u32) -> Vec<Topic> {
     if shift >= u32::BITS {
         return topics;

@@ -43,8 +43,8 @@ impl JavaHash for TopicPartition {
 
 /// The initial number of buckets.
 const INITIAL: usize = 16;
-/// If a bucket's chain of entries grows longer than this while the hash table has fewer than [`TREES_FROM`] buckets,
-/// the table doubles.
+/// The hash table doubles in size if one bucket holds more than this number of entries and the table has fewer than
+/// [`TREES_FROM`] buckets.
 const LONG_CHAIN: usize = 8;
 const TREES_FROM: usize = 64;
 
@@ -154,8 +154,8 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
         None
     }
 
-    /// Like Java's `computeIfAbsent`: returns the value of the key, and creates it if it is missing. It checks the
-    /// table size before it inserts, whereas `put` checks afterwards.
+    /// Like Java's `computeIfAbsent`: returns the value of the key, and creates the value if the key is missing. This
+    /// method checks whether the table must grow before it inserts, whereas `put` checks afterwards.
     pub fn compute_if_absent(&mut self, key: K, value: impl FnOnce() -> V) -> &mut V {
         if self.is_over_threshold() {
             self.double();
@@ -215,13 +215,14 @@ impl<K: JavaHash + Copy> JavaMap<K, ()> {
 pub enum Grouping {
     /// `put`, which adds the key at the end of its bucket.
     Behind,
-    /// `computeIfAbsent`, which adds the key at the front of its bucket.
+    /// Keys are inserted with Java's `computeIfAbsent`, which adds a new key at the front of its bucket.
     InFront,
 }
 
 impl Grouping {
-    /// The first release that inserts keys with each Java method (`put` or `computeIfAbsent`). A Kafka clean-up commit
-    /// without a JIRA number changed the method, and with it the iteration order.
+    /// The Java method (`put` or `computeIfAbsent`) with which each release inserts keys. An entry applies from its
+    /// release on. A clean-up commit in Kafka, which has no JIRA number, changed the method and therefore the iteration
+    /// order.
     const SINCE: &'static [(Release, Grouping)] =
         &[(Release::FIRST, Grouping::Behind), (Release::new(2, 1, 0), Grouping::InFront)];
 

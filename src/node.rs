@@ -229,7 +229,8 @@ pub enum ExitReason {
     ShutDown,
     /// `/brokers/ids/<id>` already exists, because the session of an earlier incarnation has not expired.
     NodeExists,
-    /// Up to 2.0.0: a follower found its log longer than the leader's, with unclean election off (KAFKA-7414).
+    /// Up to 2.0.0: a follower halted because its log was longer than the leader's log while unclean leader election
+    /// was disabled (KAFKA-7414).
     FollowerAheadOfLeader,
     /// The broker's only log directory failed, so the broker halts.
     LogDirectoryFailed,
@@ -316,11 +317,12 @@ impl Env<'_> {
         }
     }
 
-    /// Makes a decision that depends on the Kafka release: calls `decision` with this node's value of `rule`. If
-    /// another release's value would give a different result, reports that to the simulator as an event.
+    /// Makes a decision that depends on the Kafka release, by calling `decision` with this node's value of `rule`. If
+    /// the value from another release would lead to a different decision, reports that difference to the simulator as
+    /// an event.
     ///
-    /// Code that already reports an event of its own does not call this function. It evaluates the rule directly and
-    /// includes a [`Decided`] in that event.
+    /// Code that already reports an event about the decision does not call this function. Such code evaluates the rule
+    /// directly and includes a [`Decided`] in its event.
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {

@@ -12,7 +12,7 @@
 
 use crate::time::Micros;
 
-/// A periodic task that the simulator can move to a different point in its period.
+/// A periodic task whose schedule the simulator can shift, so that its next run comes earlier or later.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Periodic {
@@ -20,8 +20,8 @@ pub enum Periodic {
     Session = 1,
     /// ZooKeeper's check for expired sessions, at every tick.
     Tick = 2,
-    /// A broker's tasks that are timed from its start: checking for lagging followers, and reporting ISR changes to the
-    /// controller.
+    /// The broker tasks whose schedule depends on the broker's start time: checking for lagging followers, and
+    /// reporting ISR changes to the controller.
     Replicas = 3,
     /// Writing `replication-offset-checkpoint`.
     HighWatermarkCheckpoint = 4,
@@ -47,6 +47,6 @@ pub enum Periodic {
     WriteBack = 14,
 }
 
-/// A function that returns how much of a periodic task's current period has elapsed, given the task and the period's
-/// length. The result is less than that length, and is the same on every call for the same process.
+/// A function that takes a periodic task and the length of its period, and returns how much of the current period has
+/// elapsed. The result is less than the period. For the same process, repeated calls return the same result.
 pub type Phase<'a> = &'a dyn Fn(Periodic, Micros) -> Micros;

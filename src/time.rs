@@ -30,8 +30,8 @@ impl Time {
         Micros(self.0.saturating_sub(earlier.0))
     }
 
-    /// Returns the next time, after this one, at which a periodic task runs. The task runs every `period`, and one of
-    /// its runs (past or future) is at the time `with`.
+    /// Returns the first time after `self` at which a periodic task runs. The task runs every `period`. The parameter
+    /// `with` is the time of any one of its runs, past or future.
     pub fn next_in_step(self, with: Time, period: Micros) -> Time {
         let offset = with.0 % period.0;
         match self.0.checked_sub(offset) {
@@ -193,7 +193,7 @@ mod tests {
     fn periods_are_counted_from_any_moment() {
         let next = |now, with| Time(now).next_in_step(Time(with), Micros(10)).0;
         assert_eq!([next(0, 0), next(9, 0), next(10, 0), next(10, 3), next(13, 3)], [10, 10, 20, 13, 23]);
-        // The time to which the periods are aligned may be in the future as well as in the past.
+        // A task's schedule is given by the time of one of its runs. That time may be in the future or in the past.
         assert_eq!([next(2, 48), next(8, 48), next(1, 3)], [8, 18, 3]);
         assert_eq!(Time(5).next_in_step(Time(7), Micros(u64::MAX)), Time(7));
         assert_eq!(Time(7).next_in_step(Time(7), Micros(u64::MAX)), Time::NEVER);

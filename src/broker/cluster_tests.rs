@@ -1,5 +1,5 @@
-//! Tests of whole brokers with ZooKeeper in every release, over a lossless network with a latency of 1 ms. Clock skew,
-//! faults and stories are tested in the simulator.
+//! Tests of whole brokers with ZooKeeper in every release, over a lossless network with a latency of 1 ms. The
+//! simulator's own tests cover clock skew, faults and the printed description of a run.
 
 mod groups;
 mod kraft;
@@ -296,8 +296,8 @@ fn the_cluster_survives_a_controller_crash_in_every_era() {
         cluster.run(20_000);
         let second = active(&cluster).expect("a new controller is active");
         assert_ne!(first, second, "{release}");
-        // The dead broker may still be in the ISR: up to 2.2 a new controller does not remove it, and from 2.1 on a
-        // caught-up follower starts to lag only when a new record is appended.
+        // The dead broker may still be in the ISR, for two reasons. Up to 2.2, a new controller does not remove the
+        // dead broker. From 2.1 on, a caught-up follower counts as lagging only after a new record is appended.
         let answer = cluster.produce("t-0", "m1").or_else(|| {
             cluster.run(20_000);
             cluster.replies.pop()

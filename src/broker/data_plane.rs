@@ -36,7 +36,7 @@ use std::sync::Arc;
 
 /// The topic configs that the control plane provides.
 pub trait ConfigRepository {
-    /// Returns the config of a topic of which this broker hosts, or is about to host, a replica.
+    /// Returns the config of a topic. This broker hosts a replica of the topic, or is about to host one.
     fn topic_config(&self, topic: Topic) -> &TopicConfig;
 }
 
@@ -46,8 +46,8 @@ pub(in crate::broker) enum Leaders<'a> {
     /// A replica follows only a leader that is live in the metadata cache. With any other leader, or none, the replica
     /// keeps its role (`makeFollowers`).
     Alive,
-    /// A replica fetches from any registered broker, whose address the function returns. The replica becomes a follower
-    /// even if its leader is not registered (`applyLocalFollowersDelta`).
+    /// A replica can fetch from any registered broker. This variant holds a function that returns a broker's address.
+    /// The replica becomes a follower even if its leader is not registered (`applyLocalFollowersDelta`).
     Registered(&'a dyn Fn(BrokerId) -> Option<NodeId>),
 }
 
@@ -125,8 +125,9 @@ impl DataPlane {
         answer.for_version(version)
     }
 
-    /// Returns the next request for the control plane. From 2.7 on, ISR changes instead wait in the replica manager
-    /// ([`ReplicaManager::take_alter_partition_request`]) until the previous AlterPartition has completed.
+    /// Returns the next request for the control plane. From 2.7 on, ISR changes are not returned here. They wait in the
+    /// replica manager ([`ReplicaManager::take_alter_partition_request`]) until the previous AlterPartition has
+    /// completed.
     #[inline]
     pub(in crate::broker) fn next_control_request(&mut self) -> Option<ControlPlaneRequest> {
         if let Some(write) = self.replicas.take_isr_write() {
@@ -155,7 +156,8 @@ impl DataPlane {
         for state in to_lead.iter().filter(works) {
             self.on_leadership(state.partition, Some(state.leader_epoch), env);
         }
-        // A replica whose new leader is unavailable has kept its role, so the coordinators are not notified.
+        // If a replica's new leader is unavailable, the replica has kept its previous role. The coordinators are then
+        // not notified of a leadership change.
         for state in to_follow.iter().filter(works) {
             if self.leader_address(state.leader, leaders).is_some() {
                 self.on_leadership(state.partition, None, env);
@@ -165,8 +167,8 @@ impl DataPlane {
         failed
     }
 
-    /// Makes only the first `count` replicas leaders or followers, and then aborts. Unlike `apply_roles`, starts no
-    /// fetchers and does not notify the coordinators.
+    /// Applies the new leader or follower role to only the first `count` replicas, and leaves the rest unchanged.
+    /// Unlike `apply_roles`, starts no fetchers and does not notify the coordinators.
     pub(in crate::broker) fn apply_first_roles(
         &mut self,
         count: usize,
@@ -203,7 +205,8 @@ impl DataPlane {
         failed
     }
 
-    /// Returns `None` if a replica cannot follow this leader. Otherwise returns the leader's address, if it is known.
+    /// Returns the address of a partition leader. The outer `None` means that a replica cannot follow this leader. The
+    /// inner `None` means that the replica can follow it, but the address is unknown.
     fn leader_address(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
         match leaders {
             Leaders::Alive => self.replicas.metadata.live_broker(leader).map(Some),

@@ -52,7 +52,7 @@ pub(super) struct Groups {
 }
 
 impl Groups {
-    /// Wraps a coordinator whose deadline is not cached yet.
+    /// Wraps a group coordinator. The time of its next timeout is not cached yet.
     pub(super) fn new(coordinator: GroupCoordinator) -> Groups {
         Groups { coordinator: Arc::new(coordinator), deadline: None, is_deadline_cached: false }
     }
@@ -121,8 +121,8 @@ impl DataPlane {
         self.groups.on_offset_fetch(context.requester(), request, env);
     }
 
-    /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their
-    /// error.
+    /// Removes from an offset commit the partitions that are not in the metadata cache. Returns the removed partitions,
+    /// each with its error.
     pub(super) fn remove_unknown(
         &self,
         partitions: &mut Vec<OffsetCommitPartition>,

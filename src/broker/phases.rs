@@ -1,5 +1,5 @@
-//! Shifts the schedules of a broker's periodic tasks, so that they are out of step with each other, as in a broker that
-//! has been running for a long time ([`crate::phases`]).
+//! Shifts the schedules of a broker's periodic tasks, so that the tasks do not all run at the same moment. A broker
+//! that has been running for a long time has such schedules ([`crate::phases`]).
 
 use crate::broker::Broker;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
@@ -21,8 +21,8 @@ impl Broker {
 
 impl ReplicaManager {
     fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
-        // Some periodic tasks run at multiples of their period from the broker's start time. Changing the start time,
-        // to the past or the future, shifts their schedule.
+        // Some periodic tasks run whenever a multiple of their period has passed since the broker's start time. Moving
+        // the start time into the past or the future therefore shifts their schedule.
         self.started = Time(phase(Periodic::Replicas, LONG).0);
         if self.timers.get(TimerKey::LagCheck).is_some() {
             self.timers.clear(TimerKey::LagCheck);

@@ -372,9 +372,9 @@ impl DataPlane {
     }
 }
 
-/// Returns the request version to use: the negotiated version `agreed`, or `needs` if this release does not have that
-/// version. A scenario can enable a newer behaviour in an older release, and that behaviour may need a newer request
-/// version.
+/// Returns the request version to use. That is normally the negotiated version `agreed`, but it is `needs` if this
+/// release does not have version `needs`. The exception exists because a scenario can enable a newer behaviour in an
+/// older release, and that behaviour may need a newer request version.
 pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 {
     if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }

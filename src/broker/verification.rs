@@ -35,14 +35,17 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The backoff before a leader retries a busy coordinator (`add.partitions.to.txn.retry.backoff.ms`).
+/// How long a partition leader waits before it resends AddPartitionsToTxn to a busy transaction coordinator
+/// (`add.partitions.to.txn.retry.backoff.ms`).
 const RETRY_BACKOFF: Micros = Micros::from_millis(20);
-/// How long a leader keeps retrying a busy coordinator (`add.partitions.to.txn.retry.backoff.max.ms`).
+/// How long a partition leader keeps resending AddPartitionsToTxn to a busy transaction coordinator
+/// (`add.partitions.to.txn.retry.backoff.max.ms`).
 const RETRY_FOR: Micros = Micros::from_millis(100);
 /// The first Produce version that supports TRANSACTION_ABORTABLE.
 const KNOWS_ABORTABLE: i16 = 11;
 
-/// Whether an open transaction with a different producer epoch counts as a different transaction, by release.
+/// For each release: whether the partition's open transaction counts as a different transaction if it has a different
+/// producer epoch than the write.
 const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// Partitions of a request, each with its error.
@@ -77,7 +80,7 @@ struct Verification {
     partitions: Vec<TopicPartition>,
     call: Option<CallId>,
     not_before: Time,
-    /// The time until which a busy coordinator is retried.
+    /// The time until which the request is resent if the transaction coordinator is busy.
     until: Time,
     /// The partitions in which the transaction has ended during the verification.
     ended: Vec<TopicPartition>,
@@ -87,8 +90,8 @@ struct Verification {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
     pending: Vec<Verification>,
-    /// For each producer that a partition has no state for yet: the producer epoch, and the lowest sequence number that
-    /// the producer has sent in that epoch.
+    /// Tracks the producers for which a partition has no state yet. Each entry has the producer epoch, and the lowest
+    /// sequence number that the producer has sent in that epoch.
     lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
 }
 
@@ -103,8 +106,8 @@ impl Verifications {
         }
     }
 
-    /// Drops the verification state of a deleted replica. In Kafka that state is part of the log, so a new log with the
-    /// same name does not accept a verification that started in the deleted log.
+    /// Drops the transaction verification state of a deleted replica. In Kafka that state is part of the log. A
+    /// verification that started before the deletion is therefore not valid for a new log with the same name.
     pub fn on_replica_deleted(&mut self, partition: TopicPartition) {
         self.lowest.retain(|(of, _), _| *of != partition);
         for pending in self.pending.iter_mut().filter(|pending| pending.partitions.contains(&partition)) {
@@ -182,7 +185,8 @@ impl DataPlane {
         let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group.group));
         let partition = TopicPartition { topic, partition };
         let unknown = self.remove_unknown(&mut request.partitions);
-        // A request that the group coordinator refuses as a whole does not add its partition to the transaction.
+        // If the group coordinator refuses the whole offset commit, the group's partition of `__consumer_offsets` is
+        // not added to the transaction.
         let is_served =
             !request.partitions.is_empty() && self.groups.check_status(&request.group.group).is_ok();
         let is_first = self.starts_transaction(partition, request.producer);
@@ -201,8 +205,9 @@ impl DataPlane {
         }
     }
 
-    /// Returns whether this broker leads the partition and the log has no record of the producer's current transaction.
-    /// The marker of the previous transaction may still be in flight.
+    /// Returns whether this broker leads the partition and the log does not yet contain any record of the producer's
+    /// current transaction. The log may still show the previous transaction as open, because its marker may be in
+    /// flight.
     fn starts_transaction(&self, partition: TopicPartition, producer: ProducerIdAndEpoch) -> bool {
         let Some(replica) = self.replicas.partition(partition).filter(|replica| replica.is_leader()) else {
             return false;
@@ -299,8 +304,8 @@ impl DataPlane {
         let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
         if is_busy && env.now + RETRY_BACKOFF <= all[place].until {
             (all[place].call, all[place].not_before) = (None, env.now + RETRY_BACKOFF);
-            // Each attempt to verify the transaction has its own verification guard, so forget the transaction markers
-            // that arrived before this retry.
+            // Each attempt to verify the transaction has its own verification guard. A transaction marker that arrived
+            // before this retry therefore does not invalidate the retry, and is forgotten.
             all[place].ended.clear();
             return;
         }
@@ -323,9 +328,9 @@ impl DataPlane {
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
             if known.is_some() {
-                // The log has a batch from this producer, so the lowest sequence number that the producer has sent need
-                // not be tracked any more. An entry may remain from a batch that passed transaction verification but
-                // was then rejected.
+                // The log now has a batch from this producer, so the leader can stop tracking the lowest sequence
+                // number that the producer has sent. Such a tracking entry can be left over from a batch that passed
+                // transaction verification but was then rejected.
                 verifications.lowest.remove(&(partition, producer.0));
             }
             let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));

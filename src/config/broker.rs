@@ -147,7 +147,8 @@ settings! {
         high_watermark_checkpoint_interval: span("replica.high.watermark.checkpoint.interval.ms") else Micros::ZERO,
         log_flush_scheduler_interval: span("log.flush.scheduler.interval.ms") else Micros::ZERO,
         log_flush_offset_checkpoint_interval: span("log.flush.offset.checkpoint.interval.ms") else Micros::ZERO,
-        // Kafka 0.10.2 has neither this setting nor the log start offset checkpoint file (KIP-107).
+        // Kafka 0.10.2 has neither `log.flush.start.offset.checkpoint.interval.ms` nor the log start offset checkpoint
+        // file (KIP-107).
         log_flush_start_offset_checkpoint_interval: span("log.flush.start.offset.checkpoint.interval.ms")
             else Micros::ZERO,
         log_retention_check_interval: span("log.retention.check.interval.ms") else Micros::ZERO,

@@ -28,8 +28,8 @@ const COUNTERPARTS: &[(&str, &str)] = &[
     ("", "controller.quorum.retry.backoff.ms"),
 ];
 
-/// Returns the equivalent of a ZooKeeper setting in KRaft mode, or the reverse. Returns `None` if the setting applies
-/// to both modes, and an empty string if the other mode has no equivalent.
+/// For a setting of ZooKeeper mode, returns the equivalent setting of KRaft mode, and vice versa. Returns `None` if the
+/// setting applies to both modes. Returns an empty string if the other mode has no equivalent.
 pub fn counterpart(name: &str) -> Option<&'static str> {
     let pair = COUNTERPARTS.iter().find(|(one, other)| name == *one || name == *other);
     pair.filter(|_| !name.is_empty()).map(|(one, other)| if name == *one { *other } else { *one })

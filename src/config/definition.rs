@@ -2,8 +2,9 @@
 //!
 //! The definitions are in `broker.tsv`, `topic.tsv`, `producer.tsv` and `consumer.tsv` next to this file. They are
 //! taken from Kafka's own `ConfigDef`s, and are parsed once. A column whose value changed between releases is a list of
-//! *runs*: ranges of release lines, each with a value (`2.1-2.5: 'x'; 2.6-: 'y'`). All releases of a line have the same
-//! value, unless a patch release changed it. In that case the run names releases (`4.2.2: 'x'; 4.3.2-: 'x'`).
+//! *runs*. A run is a range of minor versions with one value (`2.1-2.5: 'x'; 2.6-: 'y'`). All releases of a minor
+//! version have the same value, unless a patch release changed it. In that case the run names patch releases
+//! (`4.2.2: 'x'; 4.3.2-: 'x'`).
 //!
 //! Settings whose names start with `trial.` are not Kafka settings. [`Definition::find`] finds them, but
 //! [`Definition::all`] does not list them.
@@ -14,8 +15,8 @@ use super::ConfigKind;
 use crate::era::{Release, ReleaseRange};
 use std::sync::OnceLock;
 
-/// Settings that only Trial has, in the format of the `.tsv` files. They let a run start close to a limit that a real
-/// cluster reaches after days or months.
+/// Settings that only this simulator has, in the format of the `.tsv` files. They let a simulated run start close to a
+/// limit that a real cluster reaches only after days or months.
 pub(super) const TRIAL_SETTINGS: [(ConfigKind, &str); 2] = [
     (ConfigKind::Broker, "trial.first.producer.epoch\tSHORT\t0.11.0-: 0\t[0,...,32766]"),
     // Before 2.5 a partition leader requires the first batch of a producer to have sequence number 0.
@@ -212,8 +213,8 @@ impl Definition {
 
     /// Returns the definition of the setting with this name, if any release has it.
     pub fn find(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        // Setting names share long prefixes, and every simulated run looks up hundreds of them. Searching an array of
-        // checksums needs only one string comparison.
+        // Search by a checksum of the name, because setting names share long prefixes and every simulated run looks up
+        // hundreds of them. With checksums, a lookup needs only one string comparison.
         static BY_CHECKSUM: [OnceLock<Vec<(u32, &Definition)>>; 4] = [const { OnceLock::new() }; 4];
         let checksum = |name: &str| crc32c::crc32c(name.as_bytes());
         let all = BY_CHECKSUM[kind as usize].get_or_init(|| {
@@ -240,7 +241,7 @@ impl Definition {
         let types = Runs::parse(column(), ValueType::parse);
         let defaults = Runs::parse(column(), DefaultValue::parse);
         let validators = column();
-        // Validators that cannot be parsed are dropped.
+        // If the text of a validator cannot be parsed, that validator is ignored.
         let mut read = Runs::parse(validators, Validator::parse);
         read.runs.retain(|run| run.value.is_some());
         let validators = Runs {
@@ -265,7 +266,8 @@ impl Definition {
 
     /// Describes the releases that have the setting, for example `2.1 and later`.
     pub fn known_in_words(&self) -> String {
-        // A setting that was added in a patch release can be missing from the first releases of the next minor version.
+        // The releases that have a setting may form several ranges. A setting that was added in a patch release can be
+        // missing from the first releases of the next minor version.
         let together = |one: &Run<_>, next: &Run<_>| Release::follow_each_other(one.range, next.range);
         let parts = self.defaults.runs.chunk_by(together).map(|runs| {
             let (first, last) = (runs[0].lines.0, runs[runs.len() - 1].lines.1);
@@ -318,7 +320,8 @@ impl Definition {
                     Some(Validator::Range { least, most }) => (*least, most.map(str::to_owned)),
                     _ => (None, None),
                 };
-                // The message omits the maximum of a 64-bit integer, because users do not exceed it by mistake.
+                // For a 64-bit integer, the description of the valid values omits the maximum, because users do not
+                // exceed it by mistake.
                 let bound = kind.bounds().filter(|_| kind != ValueType::Long);
                 let most = most.or_else(|| bound.map(|(_, most)| most.to_string()));
                 match (least, most) {

@@ -11,7 +11,8 @@ use crate::era::Era;
 const VERIFICATION: &str = "transaction.partition.verification.enable";
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 
-/// The dynamic topic defaults that affect the simulation, as (broker name, topic name) (`ServerTopicConfigSynonyms`).
+/// The broker settings that are dynamic defaults for topics and that affect the simulation. Each entry is (name of the
+/// broker setting, name of the topic setting) (`ServerTopicConfigSynonyms`).
 const TOPIC_DEFAULTS: &[(&str, &str)] = &[
     ("log.segment.bytes", "segment.bytes"),
     ("log.roll.ms", "segment.ms"),
@@ -83,7 +84,8 @@ const UNMODELLED_PREFIXES: &[&str] = &[
 pub enum Reconfiguration {
     /// The change takes effect at once, as the default of the topic setting with this name.
     OfTopics(&'static str),
-    /// The change takes effect at once, for the producers of all partitions (`DynamicProducerStateManagerConfig`).
+    /// The change takes effect at once, and applies to the producer state of all partitions
+    /// (`DynamicProducerStateManagerConfig`).
     OfProducers,
     /// Kafka applies the change, but the simulation does not model it.
     NotHere,

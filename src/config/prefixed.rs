@@ -46,7 +46,7 @@ pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
 
 fn is_listener_override(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(LISTENER_PREFIX) else { return false };
-    // The setting name follows the listener name, or the listener name and a SASL mechanism.
+    // After the prefix comes `<listener>.<setting>` or `<listener>.<SASL mechanism>.<setting>`.
     let mut settings = rest.match_indices('.').take(2).map(|(dot, _)| &rest[dot + 1..]);
     settings.any(|setting| Definition::find(ConfigKind::Broker, setting).is_some())
 }

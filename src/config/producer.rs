@@ -87,8 +87,9 @@ const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
 /// a broker retains per producer (KAFKA-5494).
 const MAX_IDEMPOTENT_IN_FLIGHT: &[(Release, u32)] = &[(Release::FIRST, 1), (Release::new(1, 0, 0), 5)];
 
-/// Whether a release rejects too many in-flight requests even if idempotence is only enabled by default. Releases that
-/// do not reject them disable idempotence instead.
+/// What each release does if idempotence is enabled only by default and `max.in.flight.requests.per.connection` is too
+/// high for idempotence. `true` means that the producer rejects the configuration, and `false` that it disables
+/// idempotence.
 const REJECTS_EXCESS_IN_FLIGHT: &[(Release, bool)] =
     &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 

@@ -46,7 +46,7 @@ impl QuorumTimeouts {
         Ok(timeouts)
     }
 
-    /// Returns a copy of `quorum` in which the explicitly set timeouts replace its own.
+    /// Returns a copy of `quorum`, with each timeout replaced by the explicitly set value, if there is one.
     pub(crate) fn applied_to(&self, quorum: &QuorumConfig) -> QuorumConfig {
         QuorumConfig {
             election_timeout: self.election.unwrap_or(quorum.election_timeout),

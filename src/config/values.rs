@@ -17,7 +17,8 @@ use crate::messages::produce::Acks;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// The user's validated settings, optionally with the defaults of the release as the fallback.
+/// The settings that the user gave, after validation. If `with_defaults` is set, any other setting has the release's
+/// default value.
 pub(super) struct Values<'a> {
     kind: ConfigKind,
     release: Release,

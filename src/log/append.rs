@@ -70,8 +70,9 @@ impl PartitionLog {
         if entries.is_empty() { Err(LogError::Corrupt) } else { Ok(()) }
     }
 
-    /// Appends a message set of format v1 as the leader. Assigns each entry its offset in place, and rolls and indexes
-    /// once for the whole set (`LogValidator.assignOffsetsNonCompressed`).
+    /// Appends a message set of format v1 as the leader, and writes the assigned offset into each entry
+    /// (`LogValidator.assignOffsetsNonCompressed`). The decisions to roll the segment and to add an index entry are
+    /// made once for the whole set.
     fn append_messages_as_leader(
         &mut self,
         mut entries: Vec<RecordBatch>,

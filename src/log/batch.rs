@@ -103,8 +103,8 @@ impl BatchHeader {
     };
 }
 
-/// Caches the CRC that a batch has already been verified against. The cache is ignored when batches are compared: all
-/// instances of this type are equal.
+/// Caches the CRC that is already known to match a batch. All values of this type compare as equal, so the cache does
+/// not affect the comparison of batches.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct KnownCrc(Option<u32>);
 
@@ -116,8 +116,8 @@ impl PartialEq for KnownCrc {
 
 impl Eq for KnownCrc {}
 
-/// A reference from a batch that was down-converted for an old client to the original batch in the log. The reference
-/// is ignored when batches are compared: all instances of this type are equal.
+/// A reference to the original batch in the log, held by a batch that was down-converted for an old client. All values
+/// of this type compare as equal, so the reference does not affect the comparison of batches.
 #[derive(Clone, Default, Debug)]
 struct StandsFor(Option<Arc<RecordBatch>>);
 
@@ -216,8 +216,8 @@ impl BatchHeader {
         })
     }
 
-    /// Returns a v1 header that never passes validation. It represents a corrupt entry that is too short for the format
-    /// that its magic byte gives.
+    /// Returns a v1 header that never passes validation. The header represents a corrupt entry that is too short for
+    /// the message format that the entry's magic byte indicates.
     pub(super) fn damaged(bytes: &[u8]) -> Option<BatchHeader> {
         let mut head: [u8; message_set::V1_HEADER_LENGTH] = bytes.get(..26)?.try_into().ok()?;
         head[16] = 1;
@@ -266,7 +266,7 @@ impl RecordBatch {
         RecordBatch { stands_for: StandsFor(Some(Arc::new(batch.clone()))), ..self }
     }
 
-    /// Returns the batch in the log that this batch was converted from for a fetch response.
+    /// If this batch was converted to an older format for a fetch response, returns the original batch in the log.
     pub(super) fn stands_for(&self) -> Option<&RecordBatch> {
         self.stands_for.0.as_deref()
     }
@@ -334,8 +334,8 @@ impl RecordSet {
         }
     }
 
-    /// Converts the records for a broker that supports only format v1. A batch that v1 cannot represent stays
-    /// unchanged.
+    /// Converts the records to message format v1, for a broker that supports no newer format. If format v1 cannot
+    /// represent a batch, the batch stays unchanged.
     pub fn converted_down(&self) -> RecordSet {
         match self {
             RecordSet::Messages(_) => self.clone(),

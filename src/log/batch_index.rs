@@ -36,8 +36,8 @@ impl BatchIndex {
         self.shared.positions[number]
     }
 
-    /// Returns the index of the first batch whose last offset is at least `offset`. If any batch contains `offset`,
-    /// that one does.
+    /// Returns the index of the first batch whose last offset is at least `offset`. If the log contains `offset`, this
+    /// is the batch that contains it.
     #[inline]
     pub fn find(&self, offset: Offset) -> usize {
         // Nearly all reads are at the end of the log. Checking there first avoids the cache misses of a binary search.

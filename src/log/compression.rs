@@ -164,7 +164,8 @@ fn read_all(decoder: impl Read) -> Option<Vec<u8>> {
 /// Decompresses snappy-java's length-prefixed blocks, or the unframed snappy that other clients write.
 fn decompress_snappy(bytes: &[u8]) -> Option<Vec<u8>> {
     let block = |bytes: &[u8]| {
-        // A snappy copy element produces at most 64 bytes from two or more, so valid data never expands 64-fold.
+        // In snappy, a copy element takes at least 2 bytes and decompresses to at most 64 bytes. Valid data therefore
+        // always expands by a factor of less than 64.
         let length = snap::raw::decompress_len(bytes).ok()?;
         let is_plausible = length <= bytes.len().saturating_mul(64);
         is_plausible.then(|| snap::raw::Decoder::new().decompress_vec(bytes).ok())?

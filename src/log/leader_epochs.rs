@@ -41,7 +41,8 @@ impl LeaderEpochs {
         LeaderEpochs { entries: Arc::default(), rule }
     }
 
-    /// Builds the cache from the lines of a checkpoint file. Conflicting lines are resolved by assigning them in order.
+    /// Builds the leader epoch cache from the lines of a checkpoint file. The lines are added one by one, so a conflict
+    /// between lines is resolved like a conflict between new entries.
     pub fn read(rule: EpochEntries, lines: &[EpochEntry]) -> LeaderEpochs {
         let mut cache = LeaderEpochs::new(rule);
         for line in lines {

@@ -252,8 +252,8 @@ impl LogManager {
         Ok(logs)
     }
 
-    /// Reads an optional checkpoint file. As in Kafka, a malformed file counts as empty, which makes recovery take
-    /// longer.
+    /// Reads a checkpoint file that the broker can start without. As in Kafka, a malformed file counts as empty. The
+    /// only consequence is that log recovery takes longer.
     fn read_or_reset(
         &self,
         name: &str,

@@ -31,7 +31,7 @@ pub struct LogRules {
     /// Whether the log has a leader epoch cache, and an epoch in every batch (KIP-101). True from 0.11 on, and in older
     /// releases only if the rule `truncation` is overridden with a value that needs leader epochs.
     pub epoch_cache: bool,
-    /// The message format in which leaders append.
+    /// The message format that a leader uses for the records that it appends.
     pub format: MessageFormat,
     /// What a replica's leader epoch cache does with a new entry that conflicts with its existing entries (rule
     /// `epoch-entries`).
@@ -53,8 +53,8 @@ pub struct LogRules {
     /// Which first sequence number a leader accepts from an idempotent producer that it has no state for (rule
     /// `first-sequence`).
     pub first_sequence: FirstSequence,
-    /// Which error a leader returns for an out-of-order batch, if it knows the producer only from a transaction marker
-    /// (rule `producer-known-only-from-marker`).
+    /// Which error a leader returns for an out-of-order batch, if the leader has seen only a transaction marker of that
+    /// producer and no records (rule `producer-known-only-from-marker`).
     pub marker_only: MarkerOnly,
     /// What a broker records in its producer state for a transaction marker, apart from the epochs (rule
     /// `marker-memory`).

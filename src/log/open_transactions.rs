@@ -88,8 +88,8 @@ impl OpenTransactions {
         self.first_open().into_iter().chain(first_ended).min()
     }
 
-    /// Returns whether any marker is below the high watermark, so that [`OpenTransactions::forget_ended`] would remove
-    /// it.
+    /// Returns whether the marker of any ended transaction is below the high watermark.
+    /// [`OpenTransactions::forget_ended`] removes such transactions.
     #[inline]
     pub fn has_ended(&self, high_watermark: Offset) -> bool {
         self.0.as_ref().is_some_and(|transactions| transactions.replicated_count(high_watermark) > 0)

@@ -77,7 +77,8 @@ impl From<DiskError> for LogError {
     }
 }
 
-/// The metadata of a batch that is available without reading the log. It is enough to tell different records apart.
+/// The metadata of a batch that is available without reading the log. The metadata is enough to tell whether two
+/// batches contain different records.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct BatchInfo {
     /// The offset of the first record in the batch.
@@ -328,7 +329,8 @@ impl PartitionLog {
         now: Time,
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
-        // During a roll on a follower, an offset gap can put the new segment above the log end offset.
+        // When a follower rolls a segment after a gap in the offsets, the new segment's base offset can be above the
+        // log end offset.
         assert!(
             offset <= self.end.max(self.active.base),
             "the log of {} cannot be flushed up to offset {offset}, past its end offset {}",

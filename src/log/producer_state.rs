@@ -288,8 +288,8 @@ impl ProducerStates {
             || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.is_expired(since)))
     }
 
-    /// Removes the transactions whose marker is below the high watermark, and expires the producers that have not
-    /// written after `silent_since`.
+    /// Removes the transactions whose marker is below the high watermark. Also expires the producers that have no open
+    /// transaction and whose last write was at or before the time `silent_since`.
     pub(super) fn forget(&mut self, high_watermark: Offset, silent_since: Option<Timestamp>) {
         self.transactions.forget_ended(high_watermark);
         if let Some(since) = silent_since
@@ -370,8 +370,8 @@ impl ProducerStates {
         Ok(())
     }
 
-    /// Writes a producer snapshot when the batch `next` rolls a new segment. Rule `rolled-producers` decides whether
-    /// the snapshot already includes `next`.
+    /// Writes a producer snapshot when appending the batch `next` causes a segment roll. Rule `rolled-producers`
+    /// decides whether the snapshot already includes `next`.
     pub(super) fn take_snapshot_before(
         &mut self,
         next: &RecordBatch,

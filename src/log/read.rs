@@ -58,9 +58,9 @@ impl PartitionLog {
         Ok(batches)
     }
 
-    /// Returns the size of the partial batch that Kafka would add at the end of a fetch response: the part of the batch
-    /// at offset `next` that fits into the remaining `left` bytes. Returns 0 if that batch reaches offset `limit` or
-    /// starts a new segment.
+    /// Returns the size of the partial batch that Kafka would add at the end of a fetch response. That is the part of
+    /// the batch at offset `next` that fits into the remaining `left` bytes. Returns 0 if that batch reaches offset
+    /// `limit` or starts a new segment.
     pub fn begins_within(&self, next: Offset, limit: Offset, left: u64) -> u64 {
         let first = self.batches.find(next);
         let Some(info) = self.batches.infos().get(first) else { return 0 };
@@ -100,8 +100,8 @@ impl PartitionLog {
             return Ok(RecordBatch::of_extent(header, extent));
         }
         let bytes = disk.read(segment.log, position, size)?;
-        // If a short log entry has a corrupt magic byte, its header cannot be decoded. Substitute an invalid header, so
-        // that the follower or consumer that fetches the entry rejects it.
+        // The header of a log entry cannot be decoded if the entry is short and its magic byte is corrupt. Return an
+        // invalid header in its place, so that the follower or consumer that fetches the entry rejects the entry.
         let header = BatchHeader::decode(&bytes)
             .or_else(|| BatchHeader::damaged(&bytes))
             .ok_or(LogError::Disk(DiskError::Io))?;

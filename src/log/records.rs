@@ -38,7 +38,7 @@ pub const LOG_APPEND_TIME: i16 = 0x08;
 pub const TRANSACTIONAL: i16 = 0x10;
 /// The attribute bit of a control batch.
 pub const CONTROL: i16 = 0x20;
-/// The attribute bit that makes the base timestamp a delete horizon (KIP-534).
+/// The attribute bit that says that the base timestamp field holds a delete horizon (KIP-534).
 pub const DELETE_HORIZON: i16 = 0x40;
 
 /// One record, decoded. Key, value and header values share the batch's bytes.

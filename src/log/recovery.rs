@@ -211,9 +211,9 @@ struct Opening<'a> {
 }
 
 impl Opening<'_> {
-    /// Opens one log segment. `offsets` is the range from its base offset to the next segment's base offset. Returns
-    /// the number of bytes that were truncated, and whether they were truncated only because their offsets overlap the
-    /// next segment.
+    /// Opens one log segment. `offsets` is the range from the segment's base offset to the next segment's base offset.
+    /// Returns the number of bytes that were truncated from the segment. Also returns whether the only reason for the
+    /// truncation was that the segment held offsets of the next segment.
     fn load(
         &mut self,
         offsets: Range<Offset>,
@@ -422,8 +422,8 @@ fn batch_at(
         && extent.header_length > 0
     {
         let header = BatchHeader::decode(&extent.header).filter(|header| is_whole(header, segment, position));
-        // If the length in the batch header differs from the number of bytes that were appended, the batch is corrupt.
-        // In that case read the batch from the file by the header's length, so that its CRC check fails.
+        // The batch is corrupt if the length in its header differs from the number of bytes that were appended. In that
+        // case, read as many bytes from the file as the header states, so that the batch fails its CRC check.
         let as_appended = |header: &BatchHeader| {
             header.length() == usize::from(extent.header_length) && header.size() == extent.length()
         };

@@ -75,8 +75,9 @@ impl PartitionLog {
         Ok(dropped)
     }
 
-    /// Asserts that a truncation left nothing past the log end offset. This is not checked when a log is opened,
-    /// because a start offset from the checkpoint file may then be past the end (rule `lost-segments`).
+    /// Asserts that a truncation left nothing past the log end offset. The assertion is not made when a log is opened,
+    /// because the log start offset from the checkpoint file may then be past the log end offset (rule
+    /// `lost-segments`).
     fn assert_nothing_is_past_the_end(&self) {
         let (partition, end) = (self.partition, self.end);
         assert!(self.start <= end, "the log start offset of {partition} is past the log end offset {end}");

@@ -1,4 +1,4 @@
-//! The enum fields of metadata records, and the encodings of "unchanged" for optional fields.
+//! The enum types of fields in metadata records. Also defines how an optional field encodes the value "unchanged".
 
 use crate::ids::{BrokerId, Topic};
 use crate::messages::flexible::Field;

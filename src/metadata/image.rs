@@ -395,8 +395,8 @@ impl MetadataImage {
             Some(value) => drop(settings.insert(Arc::clone(&record.name), Arc::clone(value))),
             None => drop(settings.remove(&record.name)),
         }
-        // Remove a resource that has no settings left. A metadata snapshot has no record for such a resource, and the
-        // image must equal an image that is loaded from its snapshot.
+        // Remove a resource that has no settings left. A metadata snapshot has no record for such a resource, so
+        // keeping the resource would make this image differ from an image that is loaded from a snapshot.
         if settings.is_empty() {
             self.configs.remove(&resource);
         }

@@ -186,8 +186,8 @@ records! {
         value: Option<Arc<str>>,
     }
 
-    /// A change to a partition. A field that is `None` is unchanged. The record contains no epochs: the partition epoch
-    /// increases with each record, and the leader epoch with each record that names a leader.
+    /// A change to a partition. A field that is `None` is unchanged. The record contains no epochs. Every such record
+    /// increases the partition epoch, and a record that names a leader also increases the leader epoch.
     PartitionChange(PartitionChangeRecord) = 5, versions 0..=2 {
         /// The partition's number.
         partition_id: i32 = -1,

@@ -39,7 +39,7 @@ macro_rules! levels {
 }
 
 levels! {
-    /// The `metadata.version` level that is assumed for a metadata log that records no level.
+    /// The `metadata.version` level that is assumed if the metadata log does not record a level.
     IBP_3_0_IV1 = 1, "3.0-IV1", changed;
     /// This `metadata.version` adds topic ids to Fetch (KIP-516).
     IBP_3_1_IV0 = 2, "3.1-IV0";
@@ -103,11 +103,12 @@ levels! {
     IBP_4_4_IV0 = 31, "4.4-IV0";
     /// This `metadata.version` adds ACLs for IP address ranges.
     IBP_4_4_IV1 = 32, "4.4-IV1", changed;
-    /// Controllers can be unregistered.
+    /// From this `metadata.version` on, controllers can be unregistered.
     IBP_4_4_IV2 = 33, "4.4-IV2", changed;
 }
 
-/// The lowest and highest supported `metadata.version`, by the first release that supports that range.
+/// The lowest and highest `metadata.version` that each release supports. An entry applies from its release until the
+/// release of the next entry.
 const SUPPORTED: &[(Release, (MetadataVersion, MetadataVersion))] = &[
     (Release::new(3, 3, 1), (MetadataVersion::IBP_3_0_IV1, MetadataVersion::IBP_3_3_IV3)),
     (Release::new(3, 4, 0), (MetadataVersion::IBP_3_0_IV1, MetadataVersion::IBP_3_4_IV0)),
@@ -248,8 +249,9 @@ impl MetadataVersion {
         self.partition_record_version()
     }
 
-    /// Returns the schema version in which the controller writes this record. For a BrokerRegistrationChangeRecord it
-    /// depends on the changed fields, not on the `metadata.version`. Most other record types have only one version.
+    /// Returns the schema version in which the controller writes this record. For a BrokerRegistrationChangeRecord the
+    /// schema version depends on the changed fields, not on the `metadata.version`. Most other record types have only
+    /// one version.
     pub fn record_version(self, record: &MetadataRecord) -> i16 {
         match record {
             MetadataRecord::RegisterBroker(_) => self.register_broker_record_version(),

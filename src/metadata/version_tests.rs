@@ -63,8 +63,8 @@ fn releases_support_the_same_levels_as_in_kafka() {
     let rows = rows(SUPPORTED);
     for row in &rows {
         let release = RELEASES.iter().find(|release| release.to_string() == row["release"]);
-        // A release that is missing from `RELEASES` is represented by the first release with the same major and minor
-        // version.
+        // If a release is missing from `RELEASES`, the test uses the first release with the same major and minor
+        // version instead.
         let release = release.copied().unwrap_or_else(|| {
             Release::line_range(row["release"].rsplit_once('.').expect("three numbers").0).expect("a line").0
         });

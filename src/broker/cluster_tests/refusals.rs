@@ -49,7 +49,7 @@ enum To {
     Voter,
 }
 
-/// The ids and epochs that the test requests need and that differ between the test clusters.
+/// The ids and epochs that the test requests must contain. Their values differ from one test cluster to another.
 struct Facts {
     era: Era,
     /// The producer id and epoch of the transactional id named `known`. Its open transaction includes the only
@@ -111,7 +111,8 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
         ApiKey::ControlledShutdown => vec![
             ("not the controller", Standby, of_broker(api, 1), StaleControllerEpoch),
             ("older broker epoch", ZkController, of_broker(api, 1), StaleBrokerEpoch),
-            // Kafka throws when it looks up the broker's epoch, before it would return BROKER_NOT_AVAILABLE.
+            // For an unknown broker, Kafka throws an exception while it looks up the broker epoch. It therefore never
+            // reaches the check that returns BROKER_NOT_AVAILABLE.
             ("unknown broker", ZkController, of_broker(api, 9), UnknownServerError),
         ],
         // OffsetCommit and TxnOffsetCommit have the same checks, except for the empty group id.
@@ -322,7 +323,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
     }
 }
 
-/// The APIs whose refusals are tested in `run_in_an_empty_cluster`, in a cluster without internal topics.
+/// The APIs whose error responses `run_in_an_empty_cluster` tests. That test uses a cluster without internal topics.
 const OF_AN_EMPTY_CLUSTER: [ApiKey; 2] = [ApiKey::FindCoordinator, ApiKey::ListTransactions];
 
 /// Sends a request in the newest version of its API, and returns the response.
@@ -443,8 +444,8 @@ fn clusters_with_kraft_refuse_what_kafka_refuses() {
     }
 }
 
-/// FindCoordinator is refused before the offsets topic exists, and ListTransactions while the new transaction topic is
-/// loading.
+/// The broker refuses FindCoordinator before the offsets topic exists. It refuses ListTransactions while the newly
+/// created transaction topic is loading.
 #[test]
 fn run_in_an_empty_cluster() {
     let mut cluster = kraft::Cluster::new("4.3");

@@ -67,7 +67,7 @@ impl Cluster {
         }
     }
 
-    /// Produces this producer's first or second record.
+    /// Produces one transactional record to `orders-0`. Its sequence number is 0 if `is_first`, and 1 otherwise.
     fn write(&mut self, producer: ProducerIdAndEpoch, is_first: bool) -> Result<Offset, KafkaError> {
         let leader = self.leader("orders-0").expect("the partition has a leader");
         let records = batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m"));

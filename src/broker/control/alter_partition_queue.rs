@@ -114,15 +114,16 @@ impl AlterPartitionQueue {
         }
     }
 
-    /// Marks the queued ISR changes of a deleted replica, so that their response is not applied to a new replica of the
-    /// same name.
+    /// Marks the queued ISR changes of a replica as belonging to a deleted replica. The controller's response to those
+    /// changes is then not applied to a new replica with the same name.
     pub(in crate::broker) fn on_replica_deleted(&mut self, partition: TopicPartition) {
         let sent = self.in_flight.iter_mut().flat_map(|in_flight| &mut in_flight.changes);
         let sent = sent.filter(|(of, _)| *of == partition).map(|(_, change)| change);
         sent.chain(self.queued.get_mut(&partition)).for_each(|change| change.is_deleted = true);
     }
 
-    /// Returns the AlterPartition request to send now, if any. `lives` supplies the broker epochs of the ISR members.
+    /// Returns the AlterPartition request to send now, if any. The parameter `lives` supplies the broker epochs of the
+    /// ISR members.
     #[inline]
     pub fn take_request(
         &mut self,

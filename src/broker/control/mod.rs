@@ -150,8 +150,8 @@ impl ControlPlane {
         }
     }
 
-    /// Shifts the schedules of the control plane's periodic tasks, so that they are out of step with each other, as in
-    /// a broker that has been running for a long time.
+    /// Shifts the schedules of the control plane's periodic tasks, so that the tasks do not all run at the same moment.
+    /// A broker that has been running for a long time has such schedules.
     pub fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.shift_phases(now, data, phase),

@@ -26,8 +26,8 @@ pub enum Phase {
 pub struct FetchState {
     /// The partition that is replicated.
     pub partition: TopicPartition,
-    /// While truncating: the offset to truncate to if the leader cannot provide one. While fetching: the next fetch
-    /// offset, which is the log end offset.
+    /// While the partition is truncating, this is the offset to truncate to if the leader cannot provide one. While the
+    /// partition is fetching, this is the next fetch offset, which is the log end offset.
     pub offset: Offset,
     /// The leader epoch at which the partition was added to the fetcher.
     pub epoch: LeaderEpoch,

@@ -56,20 +56,23 @@ pub struct ReplicaFetcher {
     /// ListOffsets for the first partition in this list.
     pub(in crate::broker) out_of_range: Vec<(TopicPartition, LeaderEpoch)>,
     in_flight: Option<InFlightRequest>,
-    /// The fetch session: the partitions of the fetch in flight, and what the leader has cached of them.
+    /// The follower's side of the fetch session. It holds the partitions of the fetch in flight, and the values that
+    /// the leader has cached for those partitions.
     pub(super) session: FetchSessionHandler,
-    /// The partitions of the next fetch. This is a field only so that its allocation is reused.
+    /// The partitions of the next fetch. The list is stored in the fetcher only to reuse its allocation.
     pub(super) wanted: Vec<FetchPartition>,
     /// Two modification counters, as they were at the previous fetch: one for the broker's replicas and one for this
     /// fetcher's partitions. If neither has changed, the previous Fetch request can be reused. `None` if that request
     /// omitted a partition.
     pub(super) last_fetch_versions: Option<(u64, u64)>,
-    /// Whether this loop iteration has done its truncation step, so that fetching or sleeping is next.
+    /// Whether the truncation step is done in the current iteration of the fetcher's loop. If so, the fetcher fetches
+    /// or sleeps next.
     truncation_step_done: bool,
     backoff: Option<Backoff>,
     /// Whether the fetcher thread has died. The fetcher keeps its partitions but does not replicate them.
     pub(in crate::broker) is_dead: bool,
-    /// Whether the fetcher thread holds its lock while it waits for the process to exit (rule `halting-follower`).
+    /// Whether the fetcher thread has asked the process to exit, and still holds the fetcher's lock while it waits for
+    /// that exit (rule `halting-follower`).
     pub(in crate::broker) is_exiting: bool,
 }
 
@@ -210,8 +213,8 @@ impl ReplicaFetcher {
     /// Removes a partition from the fetcher.
     pub fn remove(&mut self, partition: TopicPartition) {
         self.partitions.remove(partition);
-        // Keep the first out-of-range partition if its ListOffsets request is in flight: the response handler expects
-        // it.
+        // If the ListOffsets request for the first out-of-range partition is in flight, keep that partition in the
+        // list. The response handler expects to find the partition there.
         let first_asked = usize::from(self.is_listing_offsets());
         let mut index = 0;
         self.out_of_range.retain(|(refused, _)| {
@@ -375,7 +378,7 @@ impl ReplicaFetcher {
         matches!(kind, Some(RequestKind::LeaderEnd | RequestKind::LeaderStart))
     }
 
-    /// Changes the state of the connection. It can be closed in any state.
+    /// Changes the state of the fetcher's connection. A change to `Closed` is allowed from any state.
     fn transition(&mut self, to: Connection) {
         let (from, leader) = (self.connection, self.leader);
         let is_allowed = match to {

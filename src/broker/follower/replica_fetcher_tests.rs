@@ -554,7 +554,8 @@ fn an_incremental_fetch_lists_changes_and_forgets_delayed_partitions() {
     let in_session = |partitions| Ok(FetchResponse { session: 7, ..FetchResponse::of(partitions) }.into());
     assert_eq!(fixture.answer(in_session(vec![part("t-0", 1, vec![])])), "Fetch", "nothing has changed");
     assert_eq!(fixture.answer(in_session(vec![part("t-0", 2, vec![batch(1, 3)])])), "Fetch t-0@2 e3 last 3");
-    // After the error t-0 is delayed, so the follower removes it from the session.
+    // After the error, the fetch of partition t-0 is delayed. The follower therefore removes t-0 from the fetch
+    // session.
     let refusal = refused("t-0", KafkaError::NotLeaderOrFollower);
     assert_eq!(fixture.answer(in_session(vec![refusal])), "Fetch -t-0");
     assert_eq!(fixture.fetched(vec![]), "");

@@ -201,8 +201,8 @@ impl ReplicaManager {
         self.partitions.values().map(|partition| &partition.log)
     }
 
-    /// Deletes the segments below the log start offset (`LogManager.cleanupLogs`). Skips compacted topics, whose
-    /// segments belong to the log cleaner, which is left out.
+    /// Deletes the segments below the log start offset (`LogManager.cleanupLogs`). Skips compacted topics: in Kafka the
+    /// log cleaner manages their segments, and the log cleaner is not simulated.
     fn delete_old_segments(&mut self, env: &mut Env<'_>) -> Result<(), LogError> {
         for (tp, partition) in self.partitions.iter_mut() {
             let cleanup = partition.log.config().cleanup;

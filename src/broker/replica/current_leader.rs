@@ -24,7 +24,7 @@ impl ReplicaManager {
     }
 }
 
-/// Returns whether a Fetch response contains the current leader. Only consumers use it.
+/// Returns whether a Fetch response names the partition's current leader. Only consumers use that field.
 pub(super) fn is_in_fetch_response(replica: BrokerId, version: i16) -> bool {
     replica == BrokerId::NONE && version >= FETCH_NAMES_LEADER
 }

@@ -83,7 +83,8 @@ impl ReplicaManager {
         mut request: FetchRequest,
         env: &mut Env<'_>,
     ) {
-        // Apply the broker's size limit. `min_bytes` is capped too, or it could never be reached.
+        // Limit `max_bytes` to the broker's maximum fetch size. Limit `min_bytes` too, because otherwise the response
+        // could never reach `min_bytes`.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
         request.min_bytes = request.min_bytes.min(request.max_bytes);
         if self.is_halted() {
@@ -124,8 +125,8 @@ impl ReplicaManager {
             Some((_, error)) => Some(self.refuse_all(&fetch, error, env)),
             None => is_complete(&fetch, checked.iter().copied()).then(|| self.read(&fetch, &checked, env)),
         };
-        // A Fetch request with a rack id is never treated as unchanged, because its preferred read replica can change
-        // even if no replica on this broker does.
+        // A fetch session normally skips the partitions that have not changed. For a Fetch request with a rack id it
+        // skips none, because the preferred read replica can change even if no replica on this broker changes.
         if refused.is_none() && fetch.request.rack.is_none() {
             self.fetch_sessions.update_idle(fetch.context, &checked);
         }
@@ -229,8 +230,8 @@ impl ReplicaManager {
 
     fn respond(&mut self, fetch: &DelayedFetch, mut response: FetchResponse, env: &mut Env<'_>) {
         if fetch.context == FetchContext::Full {
-            // A fetch session stores a follower's last fetch time until it is copied to the partitions. Copy these
-            // times first, because creating a new session may evict an existing one.
+            // Creating a new fetch session may evict an existing one. First copy the followers' last fetch times from
+            // the sessions to the partitions, so that an eviction does not lose them.
             self.apply_deferred_fetch_times();
         }
         let requested = (fetch.request.replica, &**fetch.requested.partitions);

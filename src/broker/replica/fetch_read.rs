@@ -52,8 +52,8 @@ pub(in crate::broker) struct ReadState {
     /// Whether the fetching broker is not an assigned replica of the partition. Such a broker gets no records, or its
     /// whole request fails.
     pub(super) is_unassigned: bool,
-    /// Whether the fetcher is a follower outside the ISR. Each of its fetches may add it to the ISR, and the high
-    /// watermark depends on when it last caught up.
+    /// Whether the fetch comes from a follower that is outside the ISR. Every fetch of such a follower matters: the
+    /// fetch may add the follower to the ISR, and the high watermark depends on when the follower last caught up.
     is_outside_isr: bool,
     /// The preferred read replica for the consumer. If set, the response has no records.
     preferred: Option<BrokerId>,
@@ -150,8 +150,8 @@ impl ReplicaManager {
         } else {
             partition.readable_bytes(requested.fetch_offset, limit, u64::from(requested.max_bytes))
         };
-        // A read stays within one segment, so waiting cannot add bytes to a read from an older segment
-        // (`DelayedFetch`).
+        // One read never crosses a segment boundary. If the fetch offset is in an older segment, waiting therefore
+        // cannot add bytes to the response (`DelayedFetch`).
         let is_short = (1..u64::from(fetch.request.min_bytes)).contains(&bytes);
         let is_urgent =
             is_urgent || is_short && partition.log.has_segment_between(requested.fetch_offset, limit);
@@ -234,7 +234,8 @@ impl ReplicaManager {
         FetchResponse::of(partitions).for_version(fetch.version)
     }
 
-    /// Reads the requested partitions and builds the response. Omits the partitions that the session has already sent.
+    /// Reads the requested partitions and builds the response. Omits a partition if an earlier response in the fetch
+    /// session already had the same information.
     pub(super) fn read(
         &mut self,
         fetch: &DelayedFetch,
@@ -268,7 +269,8 @@ impl ReplicaManager {
             left = left.saturating_sub(bytes.min(u64::from(u32::MAX)) as u32);
             partitions.push(fetched);
         }
-        // Versions before message format v2 have no fetch sessions, so the response contains every requested partition.
+        // The Fetch versions that predate message format v2 have no fetch sessions, so the response contains every
+        // requested partition.
         if fetch.version < CARRIES_V2 && self.converts {
             for (requested, fetched) in fetch.requested.partitions.iter().zip(&mut partitions) {
                 let records = std::mem::take(&mut fetched.records);

@@ -49,8 +49,8 @@ pub(in crate::broker) struct FetchSessions {
     sessions: BTreeMap<i32, FetchSession>,
     /// The ids of the sessions that contain each partition.
     readers: PartitionMap<Vec<i32>>,
-    /// The followers whose last fetch time is stored only in their fetch session, each with the session id. That time
-    /// must still be copied to the leader's follower state in each partition.
+    /// The followers whose last fetch time is stored only in their fetch session, each with its session id. That time
+    /// has not been copied yet to the state that the leader keeps for the follower in each partition.
     deferred: Vec<(BrokerId, i32)>,
     /// The maximum number of sessions.
     slots: usize,
@@ -87,8 +87,8 @@ struct CachedPartition {
     moves_to_end: bool,
     /// Whether the partition has nothing new to return.
     idle: bool,
-    /// The number of requests that the fetch session had received when this partition's record of the follower's last
-    /// fetch time was updated. If the session has received more, that record is out of date.
+    /// The fetch session's request count at the moment when the follower's last fetch time was copied to this
+    /// partition. If the session has received more requests since then, the partition's copy is out of date.
     applied_requests: u32,
 }
 
@@ -96,8 +96,8 @@ struct CachedPartition {
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct RequestedPartitions {
     pub partitions: Arc<Vec<FetchPartition>>,
-    /// The fetch session's list of partitions to watch in the purgatory, which later requests reuse. `None` for a full
-    /// fetch.
+    /// The partitions of the fetch session, as a watch list for the purgatory. Later requests of the session reuse the
+    /// list. `None` for a full fetch.
     pub standing: Option<Arc<[TopicPartition]>>,
 }
 
@@ -107,7 +107,7 @@ impl RequestedPartitions {
     }
 }
 
-/// The kind of a fetch with respect to sessions (`FetchContext`).
+/// How a Fetch request uses a fetch session (`FetchContext`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::broker) enum FetchContext {
     /// A full fetch that creates no session.
@@ -267,8 +267,8 @@ impl FetchSessions {
             .for_each(|known| remove_reader(&mut self.readers, known.requested.partition, id));
     }
 
-    /// Records which partitions of the request's fetch session have nothing new to return, from the results of checking
-    /// them.
+    /// Records in the request's fetch session which partitions have nothing new to return. `checked` holds the result
+    /// of checking each partition.
     pub fn update_idle(&mut self, context: FetchContext, checked: &[CheckedPartition]) {
         let Some(session) = self.at_request_mut(context) else { return };
         for checked in checked {
@@ -305,8 +305,8 @@ impl FetchSessions {
         session.filter(|session| session.epoch == metadata.next().epoch)
     }
 
-    /// Returns whether a follower's fetch time can be stored in its fetch session and copied to the partitions later.
-    /// It cannot if that would overwrite an earlier fetch time that must be copied first.
+    /// Returns whether a follower's fetch time can be stored in its fetch session, to be copied to the partitions
+    /// later. Returns false if the new time would overwrite an earlier fetch time that must be copied first.
     pub fn may_defer(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
         let session = self.at_request(context).filter(|session| session.last_fetch_time <= now);
         let is_same = |id: &i32| {
@@ -339,16 +339,16 @@ impl FetchSessions {
         }
     }
 
-    /// Returns the follower's last fetch time from the fetch session, if the partition at this index has not been
-    /// updated with that time yet.
+    /// Returns the follower's last fetch time, as stored in the fetch session. Returns `None` if that time has already
+    /// been copied to the partition at `index`.
     #[inline]
     pub fn deferred_time_at(&self, context: FetchContext, index: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
         (session.partitions[index].applied_requests != session.requests).then_some(session.last_fetch_time)
     }
 
-    /// Returns whether any fetch session stores a follower's last fetch time that must still be copied to the
-    /// partitions.
+    /// Returns whether any fetch session has a follower's last fetch time that has not been copied to the leader's
+    /// per-partition follower state yet.
     #[inline]
     pub fn has_deferred(&self) -> bool {
         !self.deferred.is_empty()
@@ -370,8 +370,8 @@ impl FetchSessions {
         all
     }
 
-    /// Returns a follower's last fetch time from its fetch session, if this partition has not been updated with that
-    /// time yet.
+    /// Returns a follower's last fetch time, as stored in its fetch session. Returns `None` if that time has already
+    /// been copied to this partition.
     pub fn deferred_time_of(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         let of_follower = self.deferred.iter().filter(|(broker, _)| *broker == follower);
         of_follower.filter_map(|(_, id)| self.sessions.get(id)).find_map(|session| {
@@ -391,7 +391,8 @@ impl FetchSessions {
         }
     }
 
-    /// Evicts a session with lower priority than a new one of this size (`tryEvict`). Returns whether one was evicted.
+    /// Makes room for a new fetch session with `size` partitions, by evicting a session of lower priority (`tryEvict`).
+    /// Returns whether a session was evicted.
     fn try_evict(&mut self, is_privileged: bool, size: usize, now: Time) -> bool {
         let least_recent = self.sessions.iter().min_by_key(|(id, session)| (session.last_used, **id));
         let least_recent = least_recent
@@ -483,8 +484,8 @@ impl CachedPartition {
 
 /// Adds a fetch session to the list of sessions that contain a partition.
 ///
-/// Impossibly high partition numbers are skipped, because the map allocates an entry for every number up to the
-/// highest. Skipping them is safe: such a partition always gets an error, so every fetch checks it.
+/// A partition number that is too high to exist is skipped, because the map allocates an entry for every number up to
+/// the highest one. Skipping is safe: such a partition always gets an error, so every fetch checks it anyway.
 fn add_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if (0..MAX_PARTITIONS).contains(&partition.partition) {
         readers.get_or_insert_with(partition, Vec::new).push(session);

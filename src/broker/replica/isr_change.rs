@@ -30,14 +30,15 @@ use crate::rules::isr_writer::IsrWriteStep;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The queued ISR writes to ZooKeeper, and the progress of the check for lagging followers, which waits for each write.
+/// The ISR writes that are queued for ZooKeeper, and the progress of the current check for lagging followers. That
+/// check waits for each of its writes before it continues.
 #[derive(Clone, Debug, Default)]
 pub(in crate::broker) struct IsrWrites {
     /// The ISR writes that have not been submitted to ZooKeeper yet.
     wanted: Vec<IsrWrite>,
     /// The partitions that the current check for lagging followers has not visited yet, in reverse order.
     round: Vec<TopicPartition>,
-    /// The partition for whose ISR write the check for lagging followers is waiting.
+    /// The check for lagging followers waits for the ISR write of this partition to complete.
     waits_at: Option<TopicPartition>,
 }
 
@@ -58,8 +59,9 @@ pub struct IsrWrite {
     pub version: ZkVersion,
 }
 
-/// Starts (`Some`) or ends (`None`) a leader's pending ISR change, and returns the change that was pending. A partition
-/// has at most one change pending. Callers discard stale responses before they end a change.
+/// Sets a leader's pending ISR change (`Some`) or clears it (`None`), and returns the change that was pending before. A
+/// partition has at most one pending change. A caller must discard stale responses, so that they do not clear a newer
+/// change.
 fn transition(tp: TopicPartition, leader: &mut LeaderState, to: Option<IsrProposal>) -> Option<IsrProposal> {
     match to {
         Some(_) => {
@@ -108,7 +110,8 @@ impl ReplicaManager {
             return false;
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
-        // A follower that has restarted after sending its fetch may have lost records, so compare its broker epochs.
+        // A follower that restarted after it sent this fetch may have lost records. To detect a restart, compare the
+        // broker epoch in the fetch with the follower's current broker epoch.
         let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
         let is_live = (self.metadata.live_broker(follower).is_some() && is_same) || planted.admits_the_dead();
         let epoch_start =

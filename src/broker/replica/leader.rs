@@ -32,7 +32,7 @@ pub struct LeaderState {
     pub pending: Option<IsrProposal>,
     /// The other assigned replicas, in the order of the assignment.
     pub followers: Vec<RemoteReplica>,
-    /// The last known state of the ISR members that were not in the assignment when the epoch started.
+    /// The leader's last known state of each ISR member that was not an assigned replica when the leader epoch started.
     pub(super) unassigned: Vec<RemoteReplica>,
 }
 
@@ -117,7 +117,8 @@ impl RemoteReplica {
         self.last_fetch = Some(now);
     }
 
-    /// Updates the follower's state from a repeat of its last fetch, when the leader's log has not changed.
+    /// Updates the leader's state of a follower that has sent the same fetch again, while the leader's log has not
+    /// changed.
     #[inline]
     pub fn fetched_again(&mut self, now: Timestamp) {
         self.fetched(self.log_end, self.log_start, self.leader_end_at_last_fetch, now);
@@ -228,8 +229,9 @@ impl LeaderState {
         lowest
     }
 
-    /// Returns the smallest log start offset of the live replicas, including the leader. A follower that has not
-    /// fetched yet, or does not report the offset (up to 0.10.2), counts as lower than any offset.
+    /// Returns the smallest log start offset of the live replicas, including the leader. A follower's log start offset
+    /// counts as lower than any offset if the follower has not fetched yet, or does not report the offset (up to
+    /// 0.10.2).
     pub fn low_watermark(&self, own_start: Offset, is_live: impl Fn(BrokerId) -> bool) -> Offset {
         let live = self.followers.iter().filter(|follower| is_live(follower.broker));
         live.map(|follower| follower.log_start).fold(own_start, Offset::min)

@@ -117,8 +117,8 @@ impl ReplicaManager {
                 };
                 match found {
                     Some((offset, at)) => Ok(listed(offset, at, log.epoch_at(offset))),
-                    // If no record matches the timestamp, the reason may be only that a new leader's high watermark has
-                    // not caught up yet.
+                    // On a new leader, a lookup by timestamp may find no record only because the high watermark has not
+                    // caught up yet.
                     None => known.map(|()| listed(Offset::NONE, Timestamp::NONE, None)),
                 }
             }

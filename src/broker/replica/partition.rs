@@ -32,8 +32,8 @@ pub struct Partition {
     pub log: PartitionLog,
     /// The replica's high watermark, which is never above the log end offset.
     pub high_watermark: Offset,
-    /// Whether Kafka's high watermark would be below the log start offset, so that a leader cannot advance it (rule
-    /// `emptied-log`).
+    /// Whether a real Kafka broker would have a high watermark below the log start offset here. In that state a leader
+    /// cannot advance the high watermark (rule `emptied-log`).
     pub(in crate::broker) lost_high_watermark: bool,
     /// The current leader epoch, or [`LeaderEpoch::NONE`] until the controller has sent one.
     pub leader_epoch: LeaderEpoch,
@@ -46,8 +46,8 @@ pub struct Partition {
     /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
     /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
-    /// The release-dependent behaviour that chose the offset of this log's most recent truncation. `None` if the log
-    /// has not been truncated since the broker started.
+    /// Which release-dependent behaviour (rule) decided the offset at which this log was last truncated. `None` if the
+    /// log has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// Whether the replica is leader, follower or idle.
     pub role: PartitionRole,

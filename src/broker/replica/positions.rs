@@ -11,7 +11,7 @@ use crate::note::{Decided, Note};
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// The effect of updating a follower's position.
+/// The result of updating a follower's position on the leader after a fetch.
 pub(super) enum PositionUpdate {
     /// Updating the follower's position has no effect on the fetch itself.
     Nothing,
@@ -83,8 +83,8 @@ impl ReplicaManager {
         update
     }
 
-    /// Records the time of a follower's fetch in its fetch session. For partitions with nothing new, the time is copied
-    /// to the leader's follower state only when that state is read.
+    /// Stores the time of a follower's fetch in the fetch session. The leader also tracks the follower's last fetch
+    /// time per partition. For a partition without new data, that per-partition time is updated only when it is read.
     pub(super) fn record_fetch_time(
         &mut self,
         fetch: &DelayedFetch,
@@ -118,7 +118,8 @@ impl ReplicaManager {
         self.fetch_sessions.deferred_time_of(tp, follower).or(remote.last_fetch)
     }
 
-    /// Handles an error in a follower's fetch. Depending on rule `refused-follower`, resets the follower's position.
+    /// Called on the leader when a follower's fetch gets an error. Rule `refused-follower` decides whether the leader
+    /// then forgets the follower's log end offset.
     fn on_refused(&mut self, tp: TopicPartition, follower: BrokerId, env: &mut Env<'_>) {
         let remote = self.partition(tp).and_then(|partition| partition.leader()?.follower(follower));
         let is_known = remote.is_some_and(|remote| remote.log_end != Offset::NONE);
@@ -133,8 +134,8 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// In some releases (rule `raising-fetch`), a follower's fetch that advances a high watermark gets the new value in
-    /// its own response. This function writes those values into the response.
+    /// Writes the new high watermarks into the response to the follower's fetch that advanced them. Only some releases
+    /// return the new values in that same response (rule `raising-fetch`).
     pub(super) fn set_raised_high_watermarks(&self, response: &mut FetchResponse, env: &mut Env<'_>) {
         env.note(|| Note::Ruled(Decided::by(self.era.rules.raising_fetch)));
         for fetched in response.partitions.iter_mut().filter(|fetched| fetched.error.is_none()) {

@@ -49,7 +49,7 @@ pub(in crate::broker) struct DelayedProduce {
 enum Recipient {
     /// A producer, which gets a Produce response.
     Producer(ReplyTo),
-    /// A component of this broker, with the ticket that identifies its append.
+    /// A component of this broker, with the id (`ticket`) of the append that the component requested.
     Owner(Owner, u64),
 }
 
@@ -136,8 +136,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Checks that the metadata cache contains a partition that a Produce or Fetch names. In ZooKeeper mode a broker
-    /// can lead a partition before UpdateMetadata has added it to the cache, and after UpdateMetadata has removed it.
+    /// Checks that a partition from a Produce or Fetch request is in the metadata cache. In ZooKeeper mode a broker can
+    /// lead a partition that is not in the cache, because UpdateMetadata has not added the partition yet or has already
+    /// removed it.
     #[inline]
     pub(in crate::broker) fn check_exists(&self, tp: TopicPartition) -> Result<(), KafkaError> {
         let has_topic = || self.metadata.partitions_of(tp.topic).is_some();
@@ -291,8 +292,8 @@ impl ReplicaManager {
                 self.complete_fetches(tp, env);
             }
         } else if appended.is_ok() && self.raise_high_watermark(tp, env) {
-            // The high watermark can advance here because a slow follower may have exceeded `replica.lag.time.max.ms`
-            // in the meantime.
+            // The high watermark can advance even on an append, because a slow follower may have exceeded
+            // `replica.lag.time.max.ms` since the high watermark was last computed.
             self.complete_delayed(tp, env);
         }
         let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);
@@ -368,7 +369,8 @@ impl ReplicaManager {
         self.are_satisfied(&mut produce.batches, only)
     }
 
-    /// Updates the status of the waiting batches, of partition `only` or of all. Returns whether none is still waiting.
+    /// Updates the status of the batches that are waiting for the high watermark. If `only` is given, updates only the
+    /// batch for that partition. Returns true if no batch is still waiting.
     fn are_satisfied(&self, batches: &mut [PartitionStatus], only: Option<TopicPartition>) -> bool {
         let mut satisfied = true;
         for batch in batches.iter_mut().filter(|batch| batch.waits) {

@@ -21,8 +21,8 @@ pub trait Delayed {
     /// Returns the partitions that the request watches.
     fn watched(&self) -> impl Iterator<Item = TopicPartition>;
 
-    /// Returns the watched partitions as a shared list, if the sender's next request will use the same list. The
-    /// purgatory then reuses the watch entries.
+    /// Returns the partitions that this delayed request watches, as a shared list, if the sender's next request will
+    /// watch the same list. The purgatory then keeps the watch entry for that next request.
     fn standing(&self) -> Option<&Arc<[TopicPartition]>> {
         None
     }
@@ -46,14 +46,14 @@ pub struct Purgatory<T> {
     earliest: Time,
 }
 
-/// The index of a watcher.
+/// The index of a watch entry (`Watcher`) in the purgatory.
 type WatcherId = u32;
 
 /// An entry that watches a list of partitions for one request at a time.
 #[derive(Clone, Default, Debug)]
 struct Watcher {
-    /// The arrival number and id of the delayed request that uses this watch entry. `None` while the entry is unused
-    /// and kept for the fetch session's next request.
+    /// The delayed request that uses this watch entry: its number in the order of arrival, and its id. `None` while the
+    /// entry is unused and is kept for the fetch session's next request.
     parked: Option<(u64, OperationId)>,
     standing: Option<Arc<[TopicPartition]>>,
 }
@@ -112,7 +112,7 @@ impl<T: Delayed> Purgatory<T> {
         self.watcher_slots[watcher_id as usize].standing = standing.cloned();
         for partition in operation.watched() {
             let watchers = self.watchers.get_or_insert_with(partition, Vec::new);
-            // A request may name a partition twice.
+            // A request may name a partition twice, but must appear in the partition's watch list only once.
             if watchers.last() != Some(&watcher_id) {
                 watchers.push(watcher_id);
             }
@@ -167,8 +167,8 @@ impl<T: Delayed> Purgatory<T> {
         operation
     }
 
-    /// Detaches a request from its watch entry. An entry that watches a fetch session's partitions is kept for the next
-    /// request.
+    /// Detaches a delayed request from its watch entry in the purgatory. If the entry watches the partitions of a fetch
+    /// session, the entry is kept for the session's next request.
     fn detach(&mut self, watcher_id: WatcherId, operation: &T) {
         let watcher = &mut self.watcher_slots[watcher_id as usize];
         watcher.parked = None;

@@ -90,7 +90,7 @@ pub struct ReplicaManager {
     pub(in crate::broker) broker_epochs: BTreeMap<BrokerId, BrokerEpoch>,
     /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
     pub(super) read_buffers: Vec<Vec<CheckedPartition>>,
-    /// The number of events (such as requests and timeouts) that have changed any replica on this broker.
+    /// The number of events (such as requests and timeouts) in which at least one replica on this broker changed.
     changes: u64,
     /// For each replica, the value that the counter `changes` had when the replica was last modified.
     changed: PartitionMap<u64>,
@@ -231,8 +231,8 @@ impl ReplicaManager {
         env.marks.is_empty().then_some(self.changes)
     }
 
-    /// Returns whether a replica has been modified after the replica manager's modification counter had the value
-    /// `since`.
+    /// Returns whether a replica has been modified since an earlier point in time. `since` is the value that the
+    /// replica manager's modification counter had at that point.
     #[inline]
     pub(in crate::broker) fn has_changed(&self, tp: TopicPartition, since: u64, env: &Env<'_>) -> bool {
         self.changed.get(tp).is_some_and(|last| *last > since) || env.marks.contains(&tp)
@@ -273,8 +273,8 @@ impl ReplicaManager {
     }
 
     /// Returns the next AlterPartition request (rule `isr-writer`), if changes are queued and no request is in flight.
-    /// Call this after every input that used the replica manager, while the controller channel is available. The caller
-    /// must send the request and report its result, with a request timeout reported as a disconnect.
+    /// While the channel to the controller is available, call this after every input that used the replica manager. The
+    /// caller must send the request and report its result. A request timeout must be reported as a disconnect.
     #[inline]
     pub fn take_alter_partition_request(
         &mut self,

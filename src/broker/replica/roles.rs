@@ -18,9 +18,9 @@ use crate::rules::{epoch_cache, reelected_leader, same_leader};
 use std::sync::Arc;
 
 impl ReplicaManager {
-    /// Returns a replica that the controller has assigned, and creates an empty log for it if needed. This is also used
-    /// for a replica whose leader is unknown: it stays idle, but its high watermark stays in the checkpoint
-    /// (KAFKA-1647).
+    /// Returns a replica that the controller has assigned, and creates an empty log for it if needed. The function is
+    /// also called for a replica whose leader is unknown. Such a replica stays idle, but its high watermark is kept in
+    /// the checkpoint (KAFKA-1647).
     ///
     /// # Errors
     /// If the disk fails. The broker then exits.
@@ -119,7 +119,8 @@ impl ReplicaManager {
         let (tp, own) = (state.partition, self.config.id);
         let rule = self.era.rules.isr_from_log;
         let partition = self.partition_mut(tp).expect("only an existing leader is updated");
-        // Skip a state from the metadata log that is older than an AlterPartition response (`Partition.makeLeader`).
+        // Ignore a partition state from the metadata log if an AlterPartition response has already delivered a newer
+        // state (`Partition.makeLeader`).
         if state.zk_version < partition.zk_version {
             return;
         }
@@ -184,9 +185,9 @@ impl ReplicaManager {
         Ok(!keeps)
     }
 
-    /// Stops a replica for the controller. With `delete`, removes the replica and its files. Otherwise the replica
-    /// keeps its role, and the caller stops its fetcher. Rule `stopped-replica` decides whether delayed requests
-    /// complete.
+    /// Stops a replica at the controller's request. With `delete`, removes the replica and its files. Otherwise the
+    /// replica keeps its role, and the caller stops its fetcher. Rule `stopped-replica` decides whether delayed
+    /// requests complete.
     pub fn stop_replica(&mut self, tp: TopicPartition, delete: bool, env: &mut Env<'_>) {
         self.apply_deferred_fetch_times();
         if delete && self.partitions.remove(tp).is_some() {
@@ -218,8 +219,8 @@ impl ReplicaManager {
     }
 }
 
-/// Gives a replica of broker `own` the role that the controller's `state` assigns to it. A replica never becomes idle
-/// again.
+/// Makes a replica leader or follower, as the controller's partition `state` specifies. `own` is the id of the
+/// replica's broker. A replica that has been given a role never becomes idle again.
 fn transition(
     partition: &mut Partition,
     own: BrokerId,

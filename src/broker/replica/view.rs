@@ -1,4 +1,4 @@
-//! A read-only view of a replica, from which the simulator checks properties and prints what happened in a run.
+//! A read-only view of a replica. The simulator uses the view to check properties and to print what happened in a run.
 
 use crate::broker::replica::leader::RemoteReplica;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, ZkVersion};
@@ -37,8 +37,8 @@ pub struct ReplicaView<'a> {
     pub zk_version: ZkVersion,
     /// The effective `min.insync.replicas` of the topic.
     pub min_insync_replicas: usize,
-    /// The release-dependent behaviour that chose the offset of this log's most recent truncation. `None` if the log
-    /// has not been truncated since the broker started.
+    /// Which release-dependent behaviour (rule) decided the offset at which this log was last truncated. `None` if the
+    /// log has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// The replica's log, with its offsets, batches and leader epochs.
     pub log: &'a PartitionLog,

@@ -26,7 +26,7 @@ pub(super) struct ControllerChannel<T> {
     queue: VecDeque<PendingRequest<T>>,
     in_flight: Option<CallId>,
     not_before: Time,
-    /// Whether the channel is waiting for the event that its connection is established.
+    /// Whether the channel has started to connect, and is waiting for the `Connected` event.
     is_connecting: bool,
 }
 
@@ -66,7 +66,8 @@ impl<T> ControllerChannel<T> {
         self.queue.push_back(PendingRequest { request, purpose, until, timeout: None });
     }
 
-    /// Like `enqueue`, but the request does not expire while it is in flight: its connection is closed after `timeout`.
+    /// Queues a request like `enqueue`, except that the request does not expire while it is in flight. Instead, the
+    /// connection is closed if no response arrives within `timeout`.
     pub fn enqueue_with_timeout(&mut self, request: Request, purpose: T, until: Time, timeout: Micros) {
         self.queue.push_back(PendingRequest { request, purpose, until, timeout: Some(timeout) });
     }
@@ -86,9 +87,9 @@ impl<T> ControllerChannel<T> {
         self.is_connecting = readiness == Readiness::Waiting;
         match readiness {
             Readiness::Ready => {
-                // A controller of a release without this API returns UNSUPPORTED_VERSION. In Kafka it refuses the
-                // Envelope of a forwarded request; the client then reconnects, does not find the API in ApiVersions,
-                // and fails with that error.
+                // If the controller's release does not have this API, the result is UNSUPPORTED_VERSION. In Kafka, such
+                // a controller refuses the Envelope of the forwarded request. The client then reconnects, does not find
+                // the API in ApiVersions, and fails with UNSUPPORTED_VERSION.
                 let version = network.version(route, next.request.api()).unwrap_or(0);
                 let request = next.request.clone();
                 self.in_flight = Some(match next.timeout {
@@ -112,7 +113,8 @@ impl<T> ControllerChannel<T> {
         self.queue.pop_front().map(|pending| pending.purpose)
     }
 
-    /// Schedules a retry if the request that was lost in a disconnect is this channel's request in flight.
+    /// Handles a request that was lost in a disconnect. If it is the request that this channel has in flight, schedules
+    /// a retry.
     pub fn on_lost(&mut self, call: CallId, now: Time) {
         if self.in_flight.take_if(|in_flight| *in_flight == call).is_some() {
             self.not_before = now + RETRY_BACKOFF;

@@ -196,8 +196,8 @@ impl KRaftControl {
         }
     }
 
-    /// Whether a request is for the controller in this process. An admin request is for the controller only if a broker
-    /// has forwarded it: a client sends it to the broker.
+    /// Whether a request is for the controller in this process. A client's admin request goes to the broker in this
+    /// process. An admin request goes to the controller only if a broker has forwarded it.
     #[inline]
     pub(in crate::broker) fn is_for_local_controller(
         &self,
@@ -409,8 +409,8 @@ impl KRaftControl {
             self.forwarded.on_lost(call, env.now);
         }
         if self.controller.is_some() {
-            // The controller in this process may have just appended metadata records. Wake the Raft client, because it
-            // may have to write them to disk immediately.
+            // The controller in this process may have just appended metadata records. Wake the Raft client, which may
+            // have to write those records to disk immediately.
             self.raft.on_wake(env);
         }
         self.replay_committed(data, env);

@@ -49,7 +49,8 @@ pub(in crate::broker) struct IsrWriter {
 struct PendingWrite {
     ticket: Ticket,
     write: IsrWrite,
-    /// Whether the znode is being read after a version conflict, to check whether the write was applied.
+    /// Whether the leader is reading the state znode after a version conflict, to check whether its own write was
+    /// applied.
     checking: bool,
 }
 

@@ -245,8 +245,8 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Shifts the schedules of the control plane's periodic tasks, so that they are out of step with each other, as in
-    /// a broker that has been running for a long time.
+    /// Shifts the schedules of the control plane's periodic tasks, so that the tasks do not all run at the same moment.
+    /// A broker that has been running for a long time has such schedules.
     pub(in crate::broker) fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
         self.isr_writer.started = data.replicas.started;

@@ -84,8 +84,8 @@ impl Control {
         }
     }
 
-    /// Handles ZooKeeper session expiry. In some releases, the oldest queued request from the controller then stops
-    /// waiting for topic configs to be read from ZooKeeper.
+    /// Handles ZooKeeper session expiry. The oldest queued request from the controller may be waiting for topic configs
+    /// from ZooKeeper. In some releases, the expiry ends that wait.
     pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
         if let Some(QueuedRequest { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
             && !missing.is_empty()

@@ -164,7 +164,8 @@ impl ZooKeeperControl {
                 shutdown.controller = Some(*node);
                 self.send_controlled_shutdown(data, env);
             }
-            // No controller was found: use the previously found controller, if there is one.
+            // The lookup in ZooKeeper found no controller. Send the request to the controller from an earlier lookup,
+            // if there is one.
             (Step::FindingController(expected) | Step::FindingAddress(expected), _) if expected == ticket => {
                 self.send_controlled_shutdown(data, env);
             }

@@ -30,9 +30,9 @@ const RECONNECT_BACKOFF: Micros = Micros::from_millis(50);
 /// The backoff before the metadata cache is checked again for a controller.
 const NO_CONTROLLER_BACKOFF: Micros = Micros::from_millis(100);
 
-/// The index of the AlterPartition request in `retried`.
+/// The index of the AlterPartition request in the array of pending requests (`ToController::retried`).
 const ALTER: usize = 0;
-/// The index of the AllocateProducerIds request in `retried`.
+/// The index of the AllocateProducerIds request in the array of pending requests (`ToController::retried`).
 const PRODUCER_IDS: usize = 1;
 
 /// A broker's connections to controllers, and the requests that are pending on them.
@@ -173,8 +173,8 @@ impl ToController {
             ChannelEvent::Disconnected => {
                 self.links.remove(index);
                 self.send_due(metadata, env);
-                // A ControlledShutdown request may have been waiting for this connection event before it reconnects to
-                // the controller.
+                // A pending ControlledShutdown request may have had to wait for this connection event. If so, the
+                // broker can now reconnect to the controller.
                 let pending = self.shutdown.as_ref().map(|pending| pending.state);
                 if pending == Some(RequestState::Connecting(to)) {
                     self.connect(to, env);
@@ -541,7 +541,7 @@ mod tests {
         assert!(matches!(fixture.answer(call, None), Some(Heard::Altered(_))));
         fixture.alter();
         let call = fixture.effects().1.expect("the connection is open");
-        // NOT_CONTROLLER for a single partition is enough to make the channel forget its cached controller.
+        // Even if only one partition in the response has NOT_CONTROLLER, the channel forgets its cached controller.
         let partitions = vec![(TopicPartition::new("t", 0), Err(KafkaError::NotController))];
         let response = AlterPartitionResponse { error: None, partitions };
         assert_eq!(fixture.to_controller.on_answer(call, Ok(response.into()), &mut fixture.env.env()), None);

@@ -52,8 +52,8 @@ impl ConfigRepository for TopicConfigs {
 pub struct TopicRead {
     /// The topic whose config was read.
     pub topic: Topic,
-    /// Whether the config was read because of a change notification and has a topic-level override that enables unclean
-    /// leader election. If so, the controller must be notified.
+    /// Whether the controller must be notified. That is the case if a change notification caused the config to be read,
+    /// and the config enables unclean leader election for the topic.
     pub unclean_announced: bool,
 }
 
@@ -144,7 +144,7 @@ impl TopicConfigs {
             Some(PendingRead::Notifications(numbers)) => {
                 let mut changed = BTreeSet::new();
                 for (number, result) in numbers.iter().zip(&outcome) {
-                    // After session expiry, the remaining notifications are read in the next session.
+                    // If the session expires, the remaining config change notifications are read in the next session.
                     if let Err(ZkError::SessionExpired) = result {
                         break;
                     }

@@ -79,7 +79,8 @@ fn an_idle_follower_stays_in_the_isr_and_receives_every_change() {
         Some(Response::Fetch(answer)) => summary(&answer),
         other => panic!("{other:?}"),
     };
-    // The first response has the new high watermarks. Empty responses then follow for longer than the maximum lag.
+    // The first response has the new high watermarks. All later responses are empty, for longer than
+    // `replica.lag.time.max.ms`.
     for round in 0..40 {
         let both = [(t(0), 1), (t(1), 1)];
         let waiting = ask(&mut broker, if round == 0 { &both } else { &[] });

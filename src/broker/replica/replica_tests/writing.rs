@@ -9,8 +9,8 @@ use crate::node::{Effect, ExitReason};
 
 #[test]
 fn acks_all_waits_for_every_member_and_a_follower_learns_one_fetch_late() {
-    // Each test case has the release, and the high watermark if the second fetch returns immediately, as it does in 2.4
-    // and 2.5.
+    // Each test case has the release, and the high watermark in the response to the second fetch. The high watermark is
+    // given only if that fetch returns immediately, as it does in 2.4 and 2.5.
     for (release, hurried) in
         [("0.10.2.2", None), ("2.3.1", None), ("2.4.1", Some(1)), ("2.6.3", None), ("3.1.2", None)]
     {
@@ -73,7 +73,8 @@ fn a_delayed_produce_fails_on_timeout_or_loss_of_leadership() {
     broker.lead(t(0), 1, &[1, 2]);
     let first = broker.produce(t(0), Acks::All, "m1");
     broker.pass(29_999);
-    // The lag check has started writing a smaller ISR. The pending write does not delay the produce timeout.
+    // The check for lagging followers has started to write a smaller ISR. The produce request still times out on
+    // schedule while that write is pending.
     assert_eq!(broker.produced(first), None);
     broker.pass(1);
     assert_eq!(broker.produced(first), Some(Err(KafkaError::RequestTimedOut)));
