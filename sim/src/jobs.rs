@@ -1,8 +1,8 @@
 //! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
 //! terminal.
 //!
-//! Each trial is single-threaded and has its own simulated cluster, so trials can run in parallel. Only this module and
-//! `processors.rs` start threads.
+//! Each job, such as a random test run, is single-threaded and has its own simulated cluster, so jobs can run in
+//! parallel. Only this module and `processors.rs` start threads.
 
 use crate::shrink::Progress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -50,7 +50,8 @@ pub fn in_parallel<T: Send>(
     let next = AtomicUsize::new(0);
     let enough = AtomicBool::new(false);
     let (length, template) = match count {
-        // A count this large means that there is no limit: the time limit or Ctrl-C ends the search.
+        // A job count this large means that the number of jobs is unlimited. Only the time limit or Ctrl-C then stops
+        // the jobs.
         count if count >= u32::MAX as usize => (None, "{spinner} {pos} in {elapsed}  {per_sec}  {msg}"),
         count => (Some(count as u64), "{bar:40} {pos} of {len}  {per_sec}  {eta} left  {msg}"),
     };
@@ -166,7 +167,7 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// Creates the progress display for a shrinking search with the time limit `budget`.
+    /// Creates the progress display for shrinking a scenario, with the time limit `budget`.
     pub fn new(budget: Duration) -> Meter {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         bar.set_style(spinner());
@@ -196,7 +197,7 @@ impl Meter {
         self.bar.elapsed() >= self.budget
     }
 
-    /// Returns the time since the search started.
+    /// Returns the time since shrinking started.
     pub fn elapsed(&self) -> Duration {
         self.bar.elapsed()
     }

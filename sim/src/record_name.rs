@@ -1,20 +1,20 @@
 //! The names of records, as used in scenario files, conditions, checkers and printed output.
 //!
 //! A record's value is its name if the value is text of 1 to [`LONGEST`] characters without control characters. An
-//! author who writes `"value": "größte Überweisung €"` therefore finds exactly that text in the story. Other records
-//! have no name and are described by their size. Values of a workload start with a zero byte, so that even short ones
-//! are not taken for names.
+//! author who writes `"value": "größte Überweisung €"` therefore finds exactly that text in the run's printed output.
+//! Other records have no name and are described by their size. Values that a workload generates start with a zero byte,
+//! so that even short values are not mistaken for names.
 
 use std::fmt;
 use std::sync::Arc;
 
-/// The maximum number of characters in a record name.
+/// The maximum number of characters in a record name, which is the value that a scenario gives a record.
 pub const LONGEST: usize = 24;
 
-/// How a record is referred to in the printed story and the result of a run.
+/// The name by which a run's printed output and its result refer to a record.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RecordName {
-    /// The record is named by its value, which the scenario's author chose.
+    /// The record's value was chosen by the scenario's author, and serves as the record's name.
     Own(Arc<str>),
     /// The record is a tombstone: it has no value.
     Tombstone,
@@ -32,7 +32,7 @@ impl RecordName {
         }
     }
 
-    /// Returns whether the record is reported individually. Unnamed records are only counted.
+    /// Returns whether the record has a name. Output lists named records individually, and only counts unnamed records.
     pub fn is_named(&self) -> bool {
         !matches!(self, RecordName::Bytes(_))
     }

@@ -95,11 +95,11 @@ pub enum Command {
     Compare(Compare),
     /// Search for bugs with random clusters, settings, workloads and faults.
     Explore(Explore),
-    /// Combine the results of a search that ran in parts on several machines.
+    /// Combine the results of a `trial explore` run that was split across several machines.
     Sum(Sum),
     /// Rerun a failing trial (random test run) that `trial explore` found, and print the events before the failure.
     Replay(Replay),
-    /// Show the bug catalogue: the Kafka bugs that random trials find, and failures without a known cause.
+    /// Show the bug catalogue: the Kafka bugs that trials (random test runs) find, and failures without a known cause.
     Museum(Museum),
     /// Print the JSON Schema of scenario files, which editors use for completion and validation.
     #[command(after_help = "Example:
@@ -146,8 +146,8 @@ pub struct Run {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Run every seed from A up to, but not including, B, and print a table of results instead of the events of one
-    /// run.
+    /// Run the scenario with every seed from A up to, but not including, B. Print a table of results instead of the
+    /// events of one run.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
     /// The release-dependent rules to override.
@@ -159,8 +159,8 @@ pub struct Run {
     /// Collect broker and client metrics, and print them at the end under their Kafka names.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
-    /// Print a profile instead of the run's events: the real time spent per node type and message, in checks, and in
-    /// the network.
+    /// Print a performance profile instead of the run's events. The profile shows the real time spent for each node
+    /// type and message, in property checks, and in the simulated network.
     #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]
     pub timings: bool,
     /// Write the final contents of every disk into a directory, in the format that `kafka-dump-log.sh` reads. With one
@@ -229,17 +229,17 @@ options there is a row for each combination. With --seeds, each value gets the m
 figure, and the seed of the worst value follows in brackets.
 Exit codes: 0 the table is complete (even if it shows violations), 2 bad input.")]
 pub struct Sweep {
-    /// A scenario file, or the name of a built-in story.
+    /// A scenario file, or the name of a built-in story (an example scenario).
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// A Kafka setting and the values to compare. It applies to every topic, broker or client that has the setting, or
-    /// only to the one named in the prefix.
+    /// A Kafka setting and the values to compare. The setting is changed on every topic, broker or client that has it.
+    /// If the setting is prefixed with the name of a topic, broker or client, only that one is changed.
     #[arg(long, required = true, value_name = "[TARGET.]SETTING=V1,V2,...", value_parser = settings)]
     pub set: Vec<(String, Vec<String>)>,
     /// The release and seed of the runs.
     #[command(flatten)]
     pub which: Which,
-    /// Run each value with every seed from A up to, but not including, B.
+    /// Run the scenario with each value of the setting and with every seed from A up to, but not including, B.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
     /// The release-dependent rules to override.
@@ -284,7 +284,7 @@ pub struct Shrink {
     /// shrinking stopped early), which takes extra time.
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = time)]
     pub budget: Duration,
-    /// The maximum number of candidate scenarios to try.
+    /// The maximum number of smaller candidate scenarios to try while shrinking.
     #[arg(long, default_value_t = 100_000, value_name = "TRIES", value_parser = clap::value_parser!(u64).range(1..))]
     pub tries: u64,
     /// The file for the shrunk scenario. By default it goes to standard output.
@@ -304,8 +304,9 @@ pub struct Failing {
     /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// The failure to shrink or explain: a violated property, or the reason for a data loss that Kafka permits
-    /// (`acks=0`, `acks=1`, `unclean-election`, `power-loss`). By default, the most severe failure of the run.
+    /// The failure to shrink or explain. This is either a violated property, or the reason for a data loss that Kafka
+    /// permits (`acks=0`, `acks=1`, `unclean-election`, `power-loss`). The default is the most severe failure of the
+    /// run.
     #[arg(long, value_name = "PROPERTY")]
     pub property: Option<String>,
 }
@@ -324,7 +325,8 @@ pub struct Why {
     /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
-    /// The number of points in time at which `trial why` branches the failing run, to see how often it still fails.
+    /// The number of points in the failing run from which `trial why` tries random continuations, to see how many of
+    /// them still fail.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
     /// The number of random continuations of the run to try from each point in time; 0 skips this analysis.
@@ -351,8 +353,8 @@ pub struct Compare {
     /// Recording files, or directories of recording files.
     #[arg(required = true, value_name = "RECORDING")]
     pub recordings: Vec<PathBuf>,
-    /// Print the state of the simulated cluster after each step, without comparing it or forcing the outcome of any
-    /// race.
+    /// Print the state of the simulated cluster after each step. Do not compare the state with the recording, and do
+    /// not adjust timing to reproduce the recorded outcome of a race.
     #[arg(long)]
     pub show: bool,
 }
@@ -371,24 +373,25 @@ pub struct Explore {
     /// The number of random scenarios (trials) to run. The default is 1000, unless --for is given.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// How long to search: `90s`, `10m`, `2h`. With --trials, whichever is reached first ends the search.
+    /// How long to keep running trials: `90s`, `10m`, `2h`. If --trials is also given, the command stops at whichever
+    /// limit is reached first.
     #[arg(long = "for", value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub during: Option<Duration>,
-    /// The random seed of the first trial. Each further trial uses the next seed.
+    /// The random seed of the first trial (random test run). Each further trial uses the next seed.
     #[arg(long, default_value_t = FIRST_SEED, allow_negative_numbers = true, value_parser = seed)]
     pub seed: u64,
-    /// Split the search into N parts, run only part K, and write its result into the --found directory for `trial sum`.
-    /// With `auto/N`, K comes from a Kubernetes Indexed Job, a Slurm array or GNU parallel. --trials applies to the
-    /// whole search, --for to each part.
+    /// Split the trials into N parts and run only part K. The result is written into the --found directory, where
+    /// `trial sum` reads it. With `auto/N`, K comes from a Kubernetes Indexed Job, a Slurm array or GNU parallel.
+    /// --trials is the total for all parts; --for is the time limit of each part.
     #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = part, conflicts_with = "twice")]
     pub part: Option<Part>,
-    /// The number of parallel trials.
+    /// The number of trials (random test runs) to run in parallel.
     #[command(flatten)]
     pub workers: Workers,
     /// The release-dependent rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Count a trial as failing only if it violates this property. May be given several times.
+    /// Count a trial (random test run) as failing only if it violates this property. May be given several times.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
     /// Use the brokers, topics, settings and clients of this scenario file. By default the cluster is random.
@@ -401,18 +404,20 @@ pub struct Explore {
     /// the trials, and which never did.
     #[arg(long)]
     pub coverage: bool,
-    /// The directory for the scenario files of failing trials.
+    /// The directory for the scenario files of failing trials (random test runs).
     #[arg(long, value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
-    /// Run every trial twice and compare the hashes. This checks determinism only, and writes no files.
+    /// Run every trial (random test run) twice and compare the hashes of the two runs. This checks determinism only,
+    /// and writes no files.
     #[arg(long, conflicts_with = "found")]
     pub twice: bool,
-    /// The output format: text, or one JSON object per failing trial and one for the summary.
+    /// The output format: text or JSON. JSON output has one object for each failing trial (random test run), and one
+    /// for the summary.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
 
-/// Rerun a trial that `trial explore` found.
+/// Rerun a failing trial (random test run) that `trial explore` found.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial replay era=2.8.0 profile=elections seed=4711
@@ -433,8 +438,8 @@ pub struct Replay {
     /// The arguments of a `trial replay era=…` line that `trial explore` printed, or a scenario file.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
-    /// Run the same generated scenario with this seed. (Changing the `seed=` argument instead generates a different
-    /// scenario.)
+    /// Keep the generated scenario, but run it with this seed. This differs from changing the `seed=` argument, which
+    /// generates a different scenario.
     #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
     pub seed: Option<u64>,
     /// Print the run's events up to this event number. By default the output ends at the first property violation.
@@ -443,14 +448,15 @@ pub struct Replay {
     /// Print only the last N lines of the run's story.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
     pub last: Option<usize>,
-    /// Stop printing events at the first violation of this property. May be given several times. A line printed by
-    /// `trial explore` already names its property.
+    /// Stop printing events at the first violation of this property. May be given several times. A `trial replay`
+    /// command line that `trial explore` printed already names the violated property.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
     /// The level of detail of the run's story.
     #[arg(long, default_value = "story", value_enum)]
     pub zoom: Zoom,
-    /// Write the contents of every disk, as of the end of the printed story, into a directory in Kafka's file format.
+    /// Write the contents of every disk into a directory, in Kafka's file format. The contents are those at the time of
+    /// the last printed event.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
 }
@@ -473,31 +479,34 @@ counts.
 Exit codes: 0 every failing trial has a known cause, 1 a failure is unattributed or (with --planted) a planted bug \
 is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
 pub struct Museum {
-    /// The file that stores the bug catalogue's trial counts. The default is `museum.json`, or the built-in counts if
-    /// that file does not exist.
+    /// The file that stores how many trials (random test runs) were run for the bug catalogue. The default is
+    /// `museum.json`, or the built-in counts if that file does not exist.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// Run this many more random trials of each release, cycling through all fault profiles and starting seeds.
+    /// For each release, run this many more trials (random test runs). The trials cycle through all fault profiles and
+    /// starting seeds.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// Replace the stored trial counts of a Trial version that generates different scenarios, even if the new run has
-    /// fewer trials.
+    /// Replace the stored counts of trials (random test runs) if they come from a Trial version that generates
+    /// different scenarios. The counts are replaced even if this command runs fewer trials.
     #[arg(long, requires = "trials")]
     pub anew: bool,
-    /// Run trials only for this release, or for the newest release that behaves the same. May be given several times.
+    /// Run trials (random test runs) only for this release, or for the newest release that behaves the same. May be
+    /// given several times.
     #[arg(long, value_name = "RELEASE", conflicts_with = "planted")]
     pub era: Vec<String>,
-    /// Run trials only for this category of bugs.
+    /// Run trials (random test runs) only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
     pub wing: Option<Wing>,
-    /// Test the search itself: look for bugs that are deliberately planted in the newest simulated release, until each
-    /// is found.
+    /// Test whether random test runs can find bugs. Bugs are deliberately planted in the newest simulated release, and
+    /// the runs continue until each bug is found.
     #[arg(long)]
     pub planted: bool,
-    /// For each catalogued bug that has no minimal scenario yet, shrink one failing trial within this time limit.
+    /// For each catalogued bug that has no minimal scenario yet, shrink one failing trial (random test run) within this
+    /// time limit.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub shrink: Option<Duration>,
-    /// The number of parallel trials.
+    /// The number of trials (random test runs) to run in parallel.
     #[command(flatten)]
     pub workers: Workers,
     /// The output format.

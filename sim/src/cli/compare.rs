@@ -47,7 +47,7 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if count.differ + count.need == 0 { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Prints the errors of all unreadable files except the last, and returns the last error.
+/// Prints the error of each unreadable file except the last such file, whose error is returned.
 fn report_unreadable(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
     let last = bad.pop();
     for problem in bad {

@@ -14,7 +14,7 @@ use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-/// The name of the file that lists the files that a run wrote.
+/// The name of the index file, which lists all files that `--disks` wrote for a run.
 const LIST: &str = ".trial-disks";
 
 /// The directory into which `--disks` writes the simulated disks.

@@ -158,8 +158,9 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
     Ok(if differing.is_empty() { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Lists, by release, the changes of all release-dependent rules whose names contain `wanted`: old value, new value,
-/// and KIP or KAFKA number. If a rule has a second, plainer name, that name follows in parentheses.
+/// Lists the changes of all release-dependent rules whose names contain `wanted`, grouped by release. Each change shows
+/// the old value, the new value, and the KIP or KAFKA number. If a rule has a second, more descriptive name, that name
+/// follows in parentheses.
 fn rule_changes(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(

@@ -1,4 +1,5 @@
-//! `trial explore`: runs trials in parallel, and prints a line for each failing trial and a summary.
+//! `trial explore`: runs trials (randomly generated test runs) in parallel. Prints a line for each failing trial, and
+//! then a summary.
 
 use super::args::{Explore, Format};
 use super::jobs::{Jobs, in_parallel};
@@ -19,13 +20,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// The number of trials if neither `--trials` nor `--for` is given.
+/// The number of trials (random test runs) if neither `--trials` nor `--for` is given.
 const TRIALS: u64 = 1000;
 
-/// The maximum number of scenario files written for trials that fail in the same way.
+/// The maximum number of scenario files that are written for one kind of failure, however many random test runs have
+/// that failure.
 const FILES_OF_A_KIND: u64 = 10;
 
-/// Builds the search parameters from the command-line arguments.
+/// Builds the parameters of a series of random test runs from the arguments of `trial explore`.
 fn question(arguments: &Explore) -> Result<Question, Problem> {
     let Explore { profile, property, .. } = arguments;
     // Read the file only once, because it may be a pipe.
@@ -119,8 +121,8 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Runs the trials, and prints those that fail. Returns the summary, the elapsed milliseconds, and (with `--twice`) the
-/// first trial whose two runs differed.
+/// Runs the trials (random test runs), and prints those that fail. Returns the summary, the elapsed milliseconds, and
+/// (with `--twice`) the first trial whose two runs differed.
 fn run_trials(
     arguments: &Explore,
     question: &Question,
@@ -146,23 +148,24 @@ fn run_trials(
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, arguments.format == Format::Text)
         {
-            // Print the `trial replay` command first: it reproduces the trial even if the scenario file cannot be
-            // written.
+            // Print the `trial replay` command before writing the scenario file. The command reproduces the failing run
+            // even if the file cannot be written.
             bar.suspend(|| out.line(&line));
-            // With `--part`, write only the shortest failing scenarios, because a search may have thousands of parts.
+            // With `--part`, write files only for the shortest failing scenarios, because a `trial explore` run may be
+            // split into thousands of parts.
             if alike < FILES_OF_A_KIND && arguments.part.is_none() {
                 files.keep(&outcome);
             }
             files.shortest.push(outcome);
             files.shortest.retain(|kept| summary.shortest.values().any(|plan| plan.seed == kept.seed));
         }
-        // Stop the search if standard output cannot be written.
+        // Stop running trials (random test runs) if standard output cannot be written.
         out.lost().is_none()
     });
     (summary, elapsed.as_millis() as u64, differing)
 }
 
-/// Returns the output line of a failing trial, or `None` if the trial passed.
+/// Returns the output line for a trial (random test run) that failed, or `None` if the trial passed.
 fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
     match text {
         true => report::failing(outcome),
@@ -170,12 +173,13 @@ fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
     }
 }
 
-/// Writes the scenario files of failing trials. A write error is recorded and does not stop the search.
+/// Writes the scenario files of failing random test runs. A write error is recorded, and does not stop `trial explore`.
 struct Files {
     found: Found,
-    /// The failing trials with the shortest generated scenarios so far. They are written to files when the search ends.
+    /// The failing random test runs that have the shortest scenarios so far. Their scenarios are written to files when
+    /// `trial explore` ends.
     shortest: Vec<trial::Outcome>,
-    /// The errors of files that could not be written, by seed.
+    /// The write errors of scenario files that could not be written, keyed by the seed of the failing run.
     refused: BTreeMap<u64, Problem>,
 }
 
@@ -184,7 +188,7 @@ impl Files {
         Ok(Files { found: Found::open(directory)?, shortest: Vec::new(), refused: BTreeMap::new() })
     }
 
-    /// Writes the scenario file of a failing trial, and returns the file's name.
+    /// Writes the scenario file of a failing trial (random test run), and returns the file's name.
     fn keep(&mut self, outcome: &trial::Outcome) -> Option<String> {
         match self.found.keep(outcome, outcome.failure.as_ref()?) {
             Ok(path) => Some(path.file_name()?.to_string_lossy().into_owned()),
@@ -195,8 +199,8 @@ impl Files {
         }
     }
 
-    /// Writes the shortest failing scenarios to files. Returns the first write error of the search, with the number of
-    /// other write errors.
+    /// Writes the shortest failing scenarios to files. Returns the first write error since `trial explore` started,
+    /// together with the number of other write errors.
     fn close(mut self, summary: &mut Summary) -> Option<Problem> {
         let shortest = std::mem::take(&mut self.shortest);
         for plan in summary.shortest.values_mut() {

@@ -19,7 +19,7 @@ use clap::{Args, CommandFactory, Parser};
 
 `trial help settings` shows the defaults of Kafka 3.9.2. A run uses the defaults of the release that it simulates.")]
 pub struct Help {
-    /// A command, `verbs`, `conditions` or `settings`. Without it, a summary is printed.
+    /// The help topic: a command name, `verbs`, `conditions` or `settings`. If no topic is given, a summary is printed.
     pub what: Option<String>,
     /// Show only the verbs, conditions or settings whose names contain this text.
     #[arg(value_name = "NAME")]

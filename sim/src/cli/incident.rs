@@ -66,13 +66,14 @@ pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Pr
     Ok(write(&scenario))
 }
 
-/// Removes the number of lost batches from an expected result. That number depends on timing; the loss itself does not.
+/// Removes the number of lost batches from an expected result. How many batches are lost depends on timing, but whether
+/// any are lost does not.
 fn counted(verdict: Verdict) -> Verdict {
     let some = |name: String| if Batches::parse(&name).is_some() { "batches".to_owned() } else { name };
     Verdict { loses: verdict.loses.into_iter().map(some).collect(), ..verdict }
 }
 
-/// Returns the scenario template that follows one record through a leader failure.
+/// Returns the scenario template in which one record is produced and the partition's leader then fails.
 fn leader_killed(brokers: u32) -> Value {
     json!({
         "title": "An acknowledged record survives the failure of its leader",
@@ -167,7 +168,7 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
         "topics": { "orders": { "partitions": brokers, "replication-factor": 3, "min.insync.replicas": 2 } },
         "clients": { "producer-1": { "acks": "all" } }
     });
-    // Combined mode makes the controller a broker in KRaft, as it is with ZooKeeper.
+    // In KRaft's combined mode, the controller is also a broker, as in a ZooKeeper cluster.
     if is_of_controller {
         cluster["controllers"] = json!("combined");
     }
@@ -202,7 +203,8 @@ mod tests {
     #[test]
     fn every_template_matches_its_verdicts() {
         for incident in Incident::value_variants() {
-            // Run every release once. Test more brokers and another seed only in the newest release.
+            // Run the scenario once in every release. Test a larger cluster and a second seed only in the newest
+            // release.
             for (brokers, seed, is_newest) in [(3, 0, false), (5, 1, true)] {
                 let text = text(*incident, brokers, "./x")
                     .unwrap_or_else(|problem| panic!("{incident:?}: {}", problem.render(false)));

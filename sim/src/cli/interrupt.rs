@@ -11,7 +11,7 @@ const TOGETHER: Duration = Duration::from_secs(1);
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
-/// Returns the message for a search that Ctrl-C stopped early.
+/// Returns the message that is printed when Ctrl-C stops a series of random test runs early.
 pub fn message(done: u64, wanted: Option<u64>) -> String {
     match wanted {
         Some(wanted) => format!("stopped by Ctrl-C after {done} of {wanted} trials"),
@@ -33,7 +33,8 @@ pub fn flag() -> Result<&'static AtomicBool, Problem> {
         Some(first) if first.elapsed() < TOGETHER => {}
         Some(_) => std::process::exit(130),
     };
-    // This also installs the handler if the signal is ignored, as it is for a shell's background jobs.
+    // This call installs the Ctrl-C handler even if the process inherited the signal as ignored, as a shell's
+    // background jobs do.
     match ctrlc::set_handler(listen) {
         Ok(()) | Err(ctrlc::Error::MultipleHandlers) => Ok(&STOP),
         Err(error) => Err(Problem::new(format!("the Ctrl-C handler cannot be installed: {error}"))),

@@ -52,7 +52,7 @@ enum Outcome {
 }
 
 /// Makes a panic on any thread end the process at once, with Rust's exit code 101. Otherwise the other threads could
-/// keep searching for hours.
+/// continue their random test runs for hours.
 fn exit_on_panic() {
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

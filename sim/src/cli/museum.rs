@@ -1,4 +1,5 @@
-//! `trial museum`: prints the bug catalogue from a results file, and adds new trials to that file.
+//! `trial museum`: prints the bug catalogue from a results file. It can also run more trials (random test runs) and add
+//! their results to that file.
 
 use super::args::{Museum as Arguments, MuseumFormat};
 use super::jobs::{Jobs, Meter, in_parallel, timed};
@@ -26,10 +27,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The results file is saved at least this often.
+/// The maximum time between two saves of the bug catalogue's results file.
 const SAVE: Duration = Duration::from_secs(20);
 /// The maximum number of attempts to get a minimal scenario for one bug. If a shrunk scenario fails because of a
-/// different bug, the next attempt shrinks another failing trial.
+/// different bug, the next attempt starts from another failing random test run.
 const ATTEMPTS: usize = 3;
 /// The maximum number of candidate scenarios that the shrinker tries.
 const TRIES: u64 = 100_000;
@@ -71,22 +72,22 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
             return Err(Problem::new(format!("the category `{wing}` does not cover release {release}"))
                 .help(format!("expected a release from {} to {}", all[0], wing.newest())));
         }
-        // Check for a loss of stored trial counts only if the results file exists. Creating a new file does not affect
-        // the built-in results.
+        // Check whether stored counts of random test runs would be lost, but only if the results file exists. Creating
+        // a new file does not affect the built-in results.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             session.check_no_trials_are_lost(&book, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
-            // Each bug category is searched only in certain releases. Remove stored trial counts for other releases,
-            // because those trials cannot be rerun. Do so only for the categories and releases that this command
-            // selects.
+            // Random test runs (trials) for a bug category are run only in certain releases. Remove the stored trial
+            // counts for other releases, because those trials cannot be rerun. Do so only for the categories and
+            // releases that this command selects.
             book.rungs.retain(|rung| {
                 let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
                 let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
                 !is_covered || rung.wing.rung_of(release) == Some(release)
             });
         }
-        // Save first, so that an unwritable file is reported before any trial runs.
+        // Save the results file once at the start, so that an unwritable file is reported before any test run starts.
         session.save(&book)?;
         book.version = env!("CARGO_PKG_VERSION").to_owned();
         if let Some(trials) = arguments.trials {
@@ -113,8 +114,8 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     if session.stopped() {
         out.error(&format!("{}\n", interrupt::message(session.done, None)));
     }
-    // Deliberately planted bugs that the search did not find affect the exit code only with `--planted`. The table
-    // always lists them.
+    // If the random test runs miss a deliberately planted bug, the exit code reflects that only with `--planted`. The
+    // table always lists the missed bugs.
     let is_bad = book.rungs.iter().any(|rung| rung.unattributed > 0)
         || arguments.planted && book.planted.iter().any(|mutation| mutation.found.is_none());
     Ok(match session.stopped() {
@@ -131,7 +132,7 @@ struct Session<'a> {
     file: &'a Path,
     stop: &'static AtomicBool,
     fingerprints: BTreeMap<(Wing, Release), String>,
-    /// The number of trials that this command has run.
+    /// The number of trials (random test runs) that this command has run.
     done: u64,
 }
 
@@ -140,8 +141,8 @@ impl Session<'_> {
         self.fingerprints.entry((wing, release)).or_insert_with(|| fingerprint(wing, release)).clone()
     }
 
-    /// Saves the trial counts so far to the results file. A pipe or a device cannot be rewritten, so it gets only the
-    /// final counts.
+    /// Saves the counts of the random test runs so far to the results file. If that file is a pipe or a device, it
+    /// cannot be rewritten, so only the final counts are written.
     fn save(&self, book: &ResultsFile) -> Result<(), Problem> {
         if is_stream(self.file) { Ok(()) } else { book.write(self.file) }
     }
@@ -150,8 +151,9 @@ impl Session<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Checks that the command does not reduce the number of trials in the results file. Counts from a Trial version
-    /// that generates different scenarios are stale, and are replaced instead of added to.
+    /// Checks that the command does not reduce the number of trials (random test runs) counted in the results file.
+    /// This can happen if the stored counts are stale, because they come from a Trial version that generates different
+    /// scenarios. Stale counts are replaced by the new counts.
     ///
     /// # Errors
     /// If the stale counts have more trials, and `--anew` is not given.
@@ -198,7 +200,7 @@ impl Session<'_> {
         )))
     }
 
-    /// Runs `trials` more trials of a release, and adds them to the results.
+    /// Runs `trials` more random test runs in a release, and adds their outcomes to the bug catalogue's results.
     fn explore(
         &mut self,
         book: &mut ResultsFile,
@@ -243,7 +245,8 @@ impl Session<'_> {
         self.save(book)
     }
 
-    /// Shrinks one failing trial of each bug that was found and has no shrunk scenario yet.
+    /// For each bug that was found but has no shrunk scenario yet, shrinks one of the random test runs that the bug
+    /// made fail.
     fn shrink(
         &mut self,
         book: &mut ResultsFile,
@@ -288,7 +291,7 @@ impl Session<'_> {
             let outcome = question.attributed_trial(place.seed());
             let failing = outcome.failure?;
             let attribution = failing.attribution?;
-            // Use a failure that this bug alone causes.
+            // Use a failure whose only cause is this bug.
             let alone = attribution.0.iter().find(|explained| {
                 explained.causes.len() == 1 && explained.causes.iter().all(|cause| flaw.is(cause))
             })?;
@@ -311,7 +314,8 @@ impl Session<'_> {
         })
     }
 
-    /// Searches for each deliberately planted bug until one trial finds it, with up to `trials` trials for each bug.
+    /// For each deliberately planted bug, runs random tests until one of them finds the bug. `trials` is the maximum
+    /// number of runs per bug.
     fn plant(&mut self, book: &mut ResultsFile, trials: usize) -> Result<(), Problem> {
         let asked = self.arguments.wing;
         for planted in mutations().into_iter().filter(|planted| asked.is_none_or(|wing| wing == planted.wing))

@@ -16,8 +16,9 @@ use std::time::Duration;
 /// The options that select the release and the seed of a run.
 #[derive(Args, Debug)]
 pub struct Which {
-    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `story_release`, or else the
-    /// newest release in which the scenario fails, or else the newest release.
+    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `story_release`. If the file
+    /// has none, the default is the newest release in which the scenario fails, or the newest release if it fails in
+    /// none.
     #[arg(long, hide_possible_values = true, value_parser = Completed { parse: any, known: releases })]
     pub era: Option<String>,
     /// The random seed. The default is the file's seed, or 0. Seed 0 runs without jitter.
@@ -51,7 +52,7 @@ pub struct Settings {
 /// The option that sets the number of worker threads.
 #[derive(Args, Debug)]
 pub struct Workers {
-    /// The number of trials to run in parallel. The default is one per processor.
+    /// The number of trials (random test runs) to run in parallel. The default is one per processor.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = jobs)]
     pub jobs: Option<usize>,
 }

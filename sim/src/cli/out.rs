@@ -78,8 +78,8 @@ impl Out {
         lines.iter().for_each(|line| self.error(&format!("{line}\n")));
     }
 
-    /// Writes the validation notes of a scenario to standard error: which parts of the file have no effect, and which
-    /// values Trial chose for the author.
+    /// Writes the notices from validating a scenario to standard error. They say which parts of the file have no
+    /// effect, and which values Trial chose where the author gave none.
     pub fn notes(&self, ready: &ValidScenario) {
         ready
             .notes()
@@ -87,8 +87,8 @@ impl Out {
             .for_each(|note| self.error(&format!("note: {}: {note}\n", ready.parsed.source.name)));
     }
 
-    /// Prints a message about an output file. If that file is a pipe or a device, it may be standard output itself, so
-    /// the message goes to standard error.
+    /// Prints a message about an output file. If the file is a pipe or a device, the message goes to standard error,
+    /// because the file might be standard output itself.
     pub fn about_file(&mut self, file: &Path, line: &str) {
         if is_stream(file) { self.error(&format!("{line}\n")) } else { self.line(line) }
     }

@@ -1,6 +1,7 @@
-//! `trial replay`: reruns a trial from its scenario file or from the line that `trial explore` printed, with the same
-//! hash and the same violation, and prints the events before the violation. If the failure does not occur, the module
-//! `reproduce` reports that and tries other seeds.
+//! `trial replay`: reruns a failing trial (random test run) and prints the events before the violation. The input is
+//! the trial's scenario file, or the line that `trial explore` printed for it. The rerun has the same hash and the same
+//! violation as the original run. If the failure does not occur, the module `reproduce` reports that and tries other
+//! seeds.
 
 use super::Outcome;
 use super::args::Replay;
@@ -64,7 +65,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
             result.events
         )));
     }
-    // Violations of other properties may come before the requested one.
+    // Other properties may be violated before the property that the user selected.
     let is_asked = |violation: &&Violation| {
         properties.is_empty() || properties.iter().any(|name| name == violation.property)
     };
@@ -79,7 +80,8 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     let story = if until.is_some() { report::story_until } else { report::story };
     print_story(&story(&ready, &recorded_run, arguments.zoom, color), arguments, out);
     out.line("");
-    // Without `--until`, print all violations. With it, leave out those after that event.
+    // Without `--until`, print all violations. With `--until`, leave out the violations that come after the given
+    // event.
     let is_printed = |violation: &&Violation| arguments.until.is_none_or(|event| violation.event.0 <= event);
     for violation in result.violations.iter().filter(is_printed) {
         let is_first =
@@ -109,14 +111,14 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
 }
 
-/// Generates and runs the scenario that a `trial replay` line names. Returns a scenario with the steps that actually
-/// ran, and the hash that running it must give.
+/// Generates and runs the scenario that a `trial replay` command line specifies. Returns a scenario that contains only
+/// the steps that actually ran, and the hash that a run of this returned scenario must have.
 pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem> {
     let (drawn, ready) = asked.plan_of_its_time();
     asked.check_plan(plan::hash(&drawn.scenario))?;
     let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
-    // If the generated scenario was stopped at its run limit, there is no hash to expect: the returned scenario has no
-    // such limit, and runs longer.
+    // If the generated scenario was stopped by its run limit, no particular hash is expected. The scenario that this
+    // function returns has no such limit, so it runs longer and gets a different hash.
     let expected = result.unmet.is_none().then_some(result.hash);
     let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
     Ok((ValidScenario::of(realised, &name)?, expected))

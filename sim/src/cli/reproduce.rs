@@ -1,5 +1,5 @@
-//! Checks whether `trial replay` reproduces the failure that its arguments or its scenario file name, and if not, finds
-//! other seeds that do.
+//! Checks whether `trial replay` reproduces the expected failure, which is given in the command's arguments or in the
+//! scenario file. If the failure does not occur, looks for other seeds that reproduce it.
 //!
 //! A failure depends on exact timing. After a change to the simulator, one seed may stop failing although the Kafka bug
 //! is still there.
@@ -17,9 +17,9 @@ use crate::trace::layout::{PAGE, wrapped};
 use crate::world::World;
 use std::collections::BTreeMap;
 
-/// If a failure is not reproduced, the seeds from 1 to this number are tried.
+/// If a replay does not reproduce the expected failure, the scenario is run with each seed from 1 to this number.
 const SEEDS: usize = 100;
-/// The search for other failing seeds ends when this many seeds fail.
+/// The search for other seeds that reproduce the failure ends once this many have been found.
 const ENOUGH: usize = 5;
 
 /// The failure that `trial replay` is expected to reproduce, according to its arguments or its scenario file.
@@ -29,8 +29,8 @@ pub struct Recorded {
 }
 
 impl Recorded {
-    /// Returns the failure that the `trial replay` arguments name, or `None` if they include neither `plan=` nor
-    /// `fails=`. Trial prints those two arguments only for a trial that fails.
+    /// Returns the failure that the arguments of `trial replay` specify, or `None` if the arguments include neither
+    /// `plan=` nor `fails=`. `trial explore` prints those two arguments only for a run that fails.
     pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
         match line::recorded_failure(words) {
             Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
@@ -57,8 +57,9 @@ impl Recorded {
         found
     }
 
-    /// If the run has none of the expected failures, reports that, lists other seeds that have one, and returns true.
-    /// `what` is the `era=… seed=…` arguments or the file name from the command line.
+    /// Checks whether the run has any of the expected failures. If it has none, prints a message, lists other seeds
+    /// that do have such a failure, and returns true. `what` is the `era=… seed=…` arguments or the file name from the
+    /// command line.
     pub fn report_if_lost(
         &self,
         ready: &ValidScenario,
@@ -116,8 +117,8 @@ impl Recorded {
     }
 }
 
-/// Runs a scenario with another seed, skipping steps that cannot be carried out with that seed. Returns the result and
-/// the steps that ran.
+/// Runs a scenario with `seed` in place of its own seed, and skips the steps that are impossible in that run. Returns
+/// the run's result and the steps that were carried out.
 pub fn with_seed(ready: &ValidScenario, seed: u64) -> Result<(RunResult, Scenario), Problem> {
     let plan = ready.scenario();
     let plan = Scenario { seed: Some(seed), phases: plan.phases_from(seed), ..plan.clone() };

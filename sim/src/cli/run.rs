@@ -102,8 +102,8 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns the releases to check: the release given with `--era`; with `--rule`, only the release whose run is printed;
-/// otherwise all releases of the scenario.
+/// Returns the releases in which to check the scenario. With `--era`, this is the given release. With `--rule`, it is
+/// only the release whose run is printed. Otherwise it is every release that the scenario lists.
 pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     match &ready.asked {
         Some(era) => vec![era],
@@ -130,7 +130,8 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
     if differs { Outcome::Differs } else { Outcome::AsExpected }
 }
 
-/// Returns the file's explanation of why the scenario cannot happen in this release, if the run did not complete.
+/// If the run did not complete, returns the scenario file's explanation of why the scenario cannot happen in this
+/// release.
 fn why_not<'a>(ready: &'a ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Option<&'a str> {
     let why = eras::why_not(ready.scenario(), &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
@@ -168,7 +169,8 @@ fn story(
     out.line(&identity(ready, era, seed));
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
-    // If the run ended because a step's condition was not met, that was already printed as the run's result.
+    // If the run ended because a step's condition was not met, the unmet condition was already printed as the run's
+    // result.
     let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
     let written = if wanted.is_some() { "as written" } else { "as in the file" };
@@ -365,7 +367,7 @@ fn list(
     Ok(listing.outcome.unwrap_or(Outcome::AsExpected))
 }
 
-/// The report of one run in a listing.
+/// The report of one run, in the output that lists many runs.
 struct RunReport {
     outcome: Outcome,
     /// Whether the run continued past a step whose expectation was not met.

@@ -1,6 +1,6 @@
-//! `trial run --seeds A..B`: runs every release with every seed. Prints a line for each run that differs from its
-//! expected result, a table of all results, and a table of client statistics with their minimum, median and maximum and
-//! the seed of the worst value.
+//! `trial run --seeds A..B`: runs a scenario in every release with every seed. Prints a line for each run that differs
+//! from its expected result, then a table of all results, then a table of client statistics. Each statistic is shown
+//! with its minimum, median and maximum, and with the seed that gave the worst value.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -31,7 +31,7 @@ struct Summary {
     text: Option<String>,
 }
 
-/// The accumulated results of one scenario in one release.
+/// The results of running one scenario with many seeds in one Kafka release.
 #[derive(Default)]
 struct Count {
     verdicts: Vec<(String, u64, u64)>,
@@ -43,7 +43,7 @@ struct Count {
     has_readers: bool,
 }
 
-/// Runs every release of every scenario with every seed.
+/// Runs every scenario in each of its releases, with every seed.
 pub fn run(
     arguments: &Run,
     all: &[ValidScenario],

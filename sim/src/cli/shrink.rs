@@ -110,7 +110,7 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
     Ok((case, failure, ready.scenario().steps.len()))
 }
 
-/// Creates and removes the output file, so that an unwritable path is reported before the search starts.
+/// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.
 fn probe(path: &Path) -> Result<&Path, Problem> {
     if is_stream(path) {
         return Ok(path);

@@ -1,4 +1,4 @@
-//! `trial sum`: combines the results of a search that ran in parts.
+//! `trial sum`: combines the results of a `trial explore` run that was split into parts.
 
 use super::Outcome;
 use super::args::Format;
@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 use std::path::PathBuf;
 
-/// Combine the results of a search that ran in parts.
+/// Combine the results of a `trial explore` run that was split into parts.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial explore --part 1/2 --found night
@@ -21,10 +21,10 @@ shortest plan. Unfinished parts are listed, and the other parts are combined. Pa
 another version of Trial, are rejected.
 Exit codes: 0 no trial fails, 1 a trial fails, 2 a part is missing, or bad input.")]
 pub struct Sum {
-    /// The directory that the parts wrote to (their --found).
+    /// The directory to which the parts of the `trial explore` run wrote their results (their --found option).
     #[arg(value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
-    /// Also print what the trials covered, and what never occurred.
+    /// Also print a coverage report: what occurred in the trials (random test runs), and what never did.
     #[arg(long)]
     pub coverage: bool,
     /// The output format: text, or one JSON object.

@@ -23,7 +23,8 @@ use std::path::PathBuf;
 pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let points = grid(&arguments.set)?;
-    // Validate `--set` only against the selected release: the file's other releases may lack the setting.
+    // Validate `--set` only against the selected release, because the setting may not exist in the other releases that
+    // the scenario file lists.
     let as_written = read_with(&arguments.file, asked.as_ref(), &arguments.overrides.rule, &[])?;
     out.warnings(&as_written.warnings());
     let era = Some(eras::read(&first_era(&as_written).to_string())?);

@@ -118,7 +118,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         (None, Format::Html) => Some(Path::new(&name(what)).with_extension("html")),
         (None, _) => None,
     };
-    // Check before the run that the output would not overwrite a file that Trial did not write.
+    // Before the run starts, check that writing the output will not overwrite a file that some other program wrote.
     place.as_deref().map_or(Ok(()), |place| may_write(place, format.begins()))?;
     if beside.is_some() && !matches!(format, Format::Html | Format::Trace) {
         return Err(Problem::new("`--beside` works only with the formats `html` and `trace`")

@@ -28,7 +28,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// Records that the log contains exactly the batches `now` after `event`.
+    /// Records that, after `event`, the log contains exactly the batches listed in `now`.
     pub(super) fn record(&mut self, event: EventId, of: TopicPartition, now: &[BatchInfo], names: &Names) {
         let is = |place: &usize, batch: &BatchInfo| is_same(&self.cells[*place].batch, batch);
         // The common case: the log is unchanged, or batches were only appended.

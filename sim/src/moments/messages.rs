@@ -1,7 +1,7 @@
 //! The messages that nodes sent during a run: sender, receiver, content and arrival.
 //!
-//! To find the message that arrives, the code looks up the simulator event that caused the arrival: that event sent the
-//! message. ZooKeeper pings are left out.
+//! When a message arrives, it is identified by the simulator event that caused the arrival, because that is the event
+//! that sent the message. ZooKeeper pings are left out.
 
 use super::Scene;
 use crate::trace::message_lines;
@@ -106,11 +106,12 @@ impl Messages {
                     self.held.push(place);
                 }
             }
-            // The release of a held message needs no entry, because the message's arrival is recorded.
+            // Nothing is recorded when a fault stops holding a message in the network, because the message's arrival is
+            // recorded.
             MessageEvent::Released => {}
             MessageEvent::Lost => {
-                // A lost message is looked up by the simulator event that sent it. That is either the current event or
-                // the event that caused the current one.
+                // A lost message is looked up by the simulator event that sent the message. The sending event is either
+                // the current event, or the event that caused the current event.
                 let routes = [(event, node, message_fact.to), (cause, node, message_fact.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
@@ -133,9 +134,9 @@ impl Messages {
         self.words.len() - 1
     }
 
-    /// Removes and returns the oldest in-flight message with this sending event, sender and receiver. If there is none,
-    /// returns the first message between the same nodes that a fault held in the network. The arrival of a held message
-    /// is caused by its release, so the sending event does not identify it.
+    /// Removes and returns the oldest in-flight message that has the given sending event, sender and receiver. If there
+    /// is none, returns the first message between the same nodes that a fault held in the network. A held message
+    /// cannot be found by its sending event, because the cause of its arrival is the event that released it.
     fn end(&mut self, route: Route) -> Option<usize> {
         let (sent, from, to) = route;
         let Some(waiting) = self.under_way.get_mut(&route) else {

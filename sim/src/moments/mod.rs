@@ -127,11 +127,12 @@ pub struct Done {
 /// The recorded timeline of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Moments {
-    /// Whether recording has started, which happens after cluster startup.
+    /// Whether recording of the run's timeline has started. It starts after cluster startup.
     is_on: bool,
-    /// The simulator event under which the cluster's initial state is stored.
+    /// The number of the simulator event at which the history starts. The cluster's initial state is stored for this
+    /// event.
     pub first: EventId,
-    /// For every simulator event from `first` on, its time and the event that caused it.
+    /// For every simulator event from `first` on: the event's time, and the event that caused it.
     pub events: Vec<(Time, EventId)>,
     /// The status of each process, by node.
     pub lives: Vec<Series<Status>>,
@@ -178,8 +179,8 @@ impl Moments {
         self.record(last, &marks, &[], scene);
     }
 
-    /// Records the changes of an event. `marks` lists the changed replicas, and `lives` the processes whose status
-    /// changed.
+    /// Records the state changes that a simulator event made. `marks` lists the replicas that changed, and `lives`
+    /// lists the processes whose status changed.
     pub fn after(
         &mut self,
         event: EventId,

@@ -1,4 +1,5 @@
-//! The searches of the browser playground: random faults on the user's cluster, and shrinking a failing scenario.
+//! The long-running tasks of the browser playground: running the cluster from the user's scenario with random faults,
+//! and shrinking a failing scenario.
 
 use super::{Subject, Tell};
 use crate::explore::found::titled;
@@ -14,8 +15,8 @@ use crate::why::case::Case;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`. Reports first the search
-/// parameters and notes, then the result of each scenario.
+/// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`. First reports the
+/// parameters of the runs and any notices for the user, then reports the result of each scenario.
 pub fn explore(
     subject: &Subject,
     profile: &str,

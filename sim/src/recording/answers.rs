@@ -137,8 +137,9 @@ pub(super) fn directories(mut brokers: Vec<(String, Vec<String>)>) -> String {
 /// Formats each node's metadata log end relative to the longest log. Absolute offsets cannot be compared, because the
 /// real cluster's log grows constantly and existed before the recording started.
 pub(super) fn log_ends(nodes: Vec<(String, i64)>) -> String {
-    /// The metadata logs of two nodes count as equally long if their end offsets differ by at most this much. Reading
-    /// all nodes takes time, and meanwhile a record is appended twice a second.
+    /// The metadata logs of two nodes count as equally long if their end offsets differ by at most this much. The
+    /// tolerance is needed because reading all nodes of a real cluster takes time, and the log grows by two records per
+    /// second.
     const SAME: i64 = 3;
     let longest = nodes.iter().map(|(_, end)| *end).max().unwrap_or(0);
     by_node(nodes, |end| match *end {

@@ -2,10 +2,10 @@
 //! just before the follower rewrites the file.
 //!
 //! The script reads the cluster state one second after the last change that it can observe. A follower learns the final
-//! high watermark from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it
-//! up to `replica.high.watermark.checkpoint.interval.ms` later. If these two add up to a second or more, the recording
-//! may show the value that the file had before that write. No other value is accepted, and a leader's checkpoint must
-//! match exactly.
+//! high watermark from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append. The follower
+//! then writes the checkpoint up to `replica.high.watermark.checkpoint.interval.ms` later. If these two delays add up
+//! to a second or more, the recording may show the value that the file had before that write. The comparison accepts no
+//! other value, and a leader's checkpoint must match exactly.
 
 use super::facts::About;
 use super::look::checkpointed_high_watermarks;
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
 
 /// Tracks the high watermark checkpoints that brokers rewrite after the rest of the cluster state has stopped changing.
-/// A recording of a real cluster may show their previous values.
+/// A recording of a real cluster may show the values from before the rewrite.
 #[derive(Clone, Default, Debug)]
 pub(super) struct LateCheckpoints {
     current: Checkpoints,
@@ -42,8 +42,9 @@ impl LateCheckpoints {
             .extend(before.into_iter().filter(|(replica, offset)| current.get(replica) != Some(offset)));
     }
 
-    /// Checks whether a checkpointed high watermark differs from the real cluster's only because the real file was read
-    /// just before the follower rewrote it. If so, returns a description of that race.
+    /// Checks whether a race explains why a checkpointed high watermark differs between the simulated and the real
+    /// cluster. In that race, the real checkpoint file was read just before the follower rewrote it. If the race
+    /// explains the difference, returns a description of the race.
     pub fn explain(&self, player: &Player<'_>, about: &About, recorded: &str) -> Option<String> {
         let About::HighWatermark(of, broker) = *about else { return None };
         let config =

@@ -29,16 +29,15 @@ pub(super) fn latency(recording: &Recording) -> Micros {
 const STEP_COST: Micros = Micros(20);
 const FIRST_START: Time = Time(10_000);
 const BROKERS_START: Time = Time(1_000_000);
-/// The time at which all KRaft controllers but the first start. They must be up when the first controller's election
-/// timeout (1 to 2 s) expires.
+/// The start time of all KRaft controllers except the first. These controllers must be running when the first
+/// controller's election timeout (1 to 2 s) expires.
 const CONTROLLERS_START: Time = Time(900_000);
 /// When KRaft brokers start. The quorum usually has a leader by then, so brokers do not have to keep retrying.
 const BROKERS_OF_QUORUM_START: Time = Time(3_000_000);
 const OTHERS_START: Time = Time(2_000_000);
 const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
-/// Returns the name of the simulated node that runs a producer with these settings, for a producer that has no name of
-/// its own.
+/// Returns the name of the simulated node that runs an unnamed producer with these settings.
 pub(super) fn producer_name(settings: &[(String, String)]) -> String {
     let settings: Vec<String> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
     format!("producer {}", settings.join(" "))

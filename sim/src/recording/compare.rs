@@ -1,12 +1,14 @@
 //! Compares a recording of a real Kafka cluster with the behaviour of the simulated cluster.
 //!
 //! 1. Each recorded step is first replayed with default timing. If the result differs from the recording, other
-//!    timings are tried one by one until everything is equal. If none matches, the search backtracks, because a race
-//!    in an earlier step may have had a different outcome that looked the same.
-//! 2. If no timing matches a step, the cause probably lies in an earlier step. After backtracking, the unmatched step
-//!    is therefore replayed only with default timing. The second half of the search tries all timings again.
-//! 3. The search is limited in the number of replayed steps and in its work (simulated events and state reads, which
-//!    are the same on every machine). At either limit, it reports the closest attempt at the furthest step reached.
+//!    timings are tried one by one until the result matches.
+//! 2. If no timing matches a step, the search backtracks to an earlier step. A race in that earlier step may have had
+//!    a different outcome than on the real cluster, even though the compared state was equal.
+//! 3. The cause of a mismatch probably lies in the earlier step, so after backtracking the unmatched step is replayed
+//!    only with default timing. In the second half of the search, all of its timings are tried again.
+//! 4. The search has two limits: the number of replayed steps, and the amount of work. Work is counted in simulated
+//!    events and state reads, so it is the same on every machine. When the search reaches either limit, it reports
+//!    the attempt that came closest to matching the furthest step that it reached.
 
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
@@ -24,11 +26,12 @@ use kafka::ids::TopicPartition;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-/// How many times in total the steps of a real cluster's recording may be replayed while searching for timings that
-/// match the recording.
+/// The maximum total number of step replays for one recording of a real cluster. Steps are replayed repeatedly to find
+/// timings with which the simulator matches the recording.
 pub const BUDGET: u32 = 1500;
-/// How many times in total the steps of a real KRaft cluster's recording may be replayed while searching for timings
-/// that match the recording. A KRaft cluster has more processes than a ZooKeeper cluster, but fewer races.
+/// The maximum total number of step replays for one recording of a real KRaft cluster. Steps are replayed repeatedly to
+/// find timings with which the simulator matches the recording. A KRaft cluster has more processes than a ZooKeeper
+/// cluster, but fewer races.
 pub const BUDGET_OF_QUORUM: u32 = 300;
 /// The limit on the work of searching for timings that match one recording of a real cluster. Work is the number of
 /// simulated events, plus the state values read while waiting for the cluster to become stable. This much takes a few
@@ -69,7 +72,8 @@ pub fn compare(recording: &Recording) -> Comparison {
     compare_within(recording, budget)
 }
 
-/// Like [`compare`], but replays steps at most `budget` times in total while searching for matching timings.
+/// Like [`compare`], but limits the search for timings with which the simulator matches the recording. The search
+/// replays at most `budget` recorded steps in total.
 ///
 /// # Panics
 /// If `budget` is 0.
@@ -176,18 +180,19 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
 struct Search<'a> {
     recording: &'a Recording,
     budget: u32,
-    /// The remaining number of simulated events and state reads that the search for matching timings may use.
+    /// The remaining work budget of the search for timings that match a real cluster's recording. Work is counted in
+    /// simulated events and state reads.
     work: u64,
-    /// The furthest step at which the simulated cluster differed from the real one. Holds what matched before that step
-    /// (see [`Found`]) and the differences in the step.
+    /// The furthest recorded step that the replay reached before the simulated cluster differed from the real one. The
+    /// value holds the matches before that step (see [`Found`]), and the differences in that step.
     deepest: Option<(Found, Difference)>,
-    /// The steps for which no timing variation matched the real cluster. After backtracking they are replayed only with
-    /// default timing. `None` disables this shortcut.
+    /// The recorded steps for which no timing variation matched the real cluster. To save time after backtracking,
+    /// these steps are replayed only with default timing. If this field is `None`, all timings are tried again.
     unmatched_steps: Option<BTreeSet<usize>>,
 }
 
-/// The result of replaying steps that match the real cluster: the number of equal state values, and the timing changes
-/// that were needed, latest step first.
+/// The result of a replay in which the simulated cluster matches the recorded real cluster. It consists of the number
+/// of equal state values, and the timing changes that were needed (latest step first).
 type Found = (usize, Vec<(usize, String)>);
 
 impl<'a> Search<'a> {
@@ -213,8 +218,8 @@ impl<'a> Search<'a> {
         }
         let mut was_equal = false;
         for race in races {
-            // Replay each step at least once, even if the search for matching timings has reached its work limit. A
-            // long recording is then still replayed to its end.
+            // Replay each recorded step at least once, even if the search for timings that match the real cluster has
+            // reached its work limit. This ensures that a long recording is replayed to its end.
             let is_new = self.deepest.as_ref().is_none_or(|(_, deepest)| deepest.step <= index);
             if self.budget == 0 || self.work == 0 && !is_new {
                 return None;
@@ -267,8 +272,9 @@ impl<'a> Search<'a> {
         None
     }
 
-    /// Stores this difference from the real cluster as the one to report, if it is a better match than the stored one.
-    /// A better match is in a later step, or in the same step with fewer differing values.
+    /// Stores a difference between the simulated and the real cluster for the final report, if this attempt got closer
+    /// to a match than the stored one. An attempt is closer if it first differs in a later step, or in the same step
+    /// but in fewer values.
     fn note(&mut self, index: usize, equal: usize, trail: &[(usize, String)], differs: Vec<Differs>) {
         let is_worse = |deepest: &Difference| match deepest.step.cmp(&(index + 1)) {
             Ordering::Equal => deepest.facts.len() <= differs.len(),

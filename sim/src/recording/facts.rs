@@ -51,7 +51,7 @@ pub enum About {
     Leader(TopicPartition),
     /// The batches in the leader's log of a partition, with their producers.
     Batches(TopicPartition),
-    /// The logs of a partition's followers that differ from the leader's.
+    /// The follower logs of a partition that differ from the leader's log.
     OtherReplicas(TopicPartition),
     /// The `.txnindex` of a partition's leader.
     AbortedIndex(TopicPartition),

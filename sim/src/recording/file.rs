@@ -26,8 +26,8 @@ use std::sync::Arc;
 
 /// The maximum size of a recording file, in bytes.
 pub const LARGEST: u64 = 50_000_000;
-/// The release of the clients that were used on the real cluster, if the recording does not give one. It does not
-/// depend on the broker release.
+/// The Kafka client release to assume if the recording of a real cluster does not say which clients were used. This
+/// default does not depend on the broker release.
 const CLIENTS: Release = Release::new(2, 8, 2);
 
 /// A recording of the operations on a real Kafka cluster and of the state observed after each step.

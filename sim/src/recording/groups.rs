@@ -55,7 +55,8 @@ impl Player<'_> {
         }
     }
 
-    /// Describes a group after waiting for it to have a coordinator, become stable and commit its offsets.
+    /// Describes a consumer group. First waits until the group has a coordinator, is stable and has committed its
+    /// offsets.
     pub(super) fn describe(&mut self, group: &str) -> String {
         let is_stable = |player: &Player<'_>| {
             Look(&player.world).group(group).is_some_and(|(_, group)| group.state == GroupState::Stable)

@@ -17,7 +17,7 @@ use kafka::messages::offsets_for_leader_epoch::{EpochQuestion, OffsetsForLeaderE
 use kafka::zookeeper::znode::ZnodeData;
 use std::collections::BTreeMap;
 
-/// The prefix of the text for a partition's metadata if live brokers give different Metadata responses.
+/// The prefix that marks a partition's formatted metadata when live brokers give different Metadata responses.
 const DISAGREE: &str = "live brokers disagree: ";
 
 /// Reads all state values of the simulated cluster. Metadata log records are included from offset `since`.
@@ -108,8 +108,9 @@ fn partition_metadata(told: &PartitionMetadata) -> String {
     facts::with_error(text, told.error.map(|error| i64::from(error.code())))
 }
 
-/// Returns whether a simulated state value matches the real cluster's. A partition's metadata matches if the Metadata
-/// response of any one simulated broker does. Its error code is compared only if the recording has one.
+/// Returns whether a simulated state value matches the real cluster's value. A partition's metadata matches if at least
+/// one simulated broker gives a matching Metadata response. The partition's error code is compared only if the
+/// recording has one.
 pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     if recorded == ours {
         return true;

@@ -15,11 +15,11 @@ use kafka::raft::control_record::ControlRecord;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// The fields of metadata records that are not compared with the real cluster's, because they vary between runs or only
-/// identify the broker or controller that the record is about.
+/// The fields of metadata records that are ignored when the simulated cluster is compared with a real cluster. These
+/// fields either vary between runs, or only identify the broker or controller that the record is about.
 const IGNORED_FIELDS: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
 
-/// Fields that are 0 in every cluster that has never had ZooKeeper.
+/// Metadata record fields that are always 0 in a cluster that has never used ZooKeeper.
 const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
 
 /// Formatted metadata records, grouped by the partition, broker or topic that they are about.

@@ -1,10 +1,11 @@
-//! Detects Kafka features that a recorded real cluster used and the simulator lacks. Such a recording is not replayed.
+//! Detects Kafka features that the real cluster in a recording used, but that the simulator does not implement. Such a
+//! recording is not replayed.
 
 use super::file::Recording;
 use super::operation::Operation;
 
-/// Returns a description of the first Kafka feature that the recorded real cluster used and the simulator lacks. The
-/// description is printed after the word "needs".
+/// Returns a description of the first Kafka feature that the recorded real cluster used, but that the simulator does
+/// not implement. The description is printed after the word "needs".
 pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     let joins = |(name, value): &(String, String)| {
         name == "controller.quorum.auto.join.enable" && value.trim().eq_ignore_ascii_case("true")

@@ -4,11 +4,12 @@
 //! it stopped changing. The script that makes a recording is called the recording script, or recorder.
 //!
 //! 1. [`mod@file`] parses a recording strictly, and `then` converts its observations into state values ([`facts`]).
-//! 2. `play` runs the same operations on a simulated cluster of that release and waits as the recording script did.
+//! 2. `play` runs the same operations on a simulated cluster of that release, and waits as the recording script did.
 //!    `look` reads the same state values from the simulated cluster.
-//! 3. [`compare`] compares the values. Where a real cluster has a race (`race`: which node notices an expired session
-//!    first, which fetch arrives first, the timer phase at which a fault happens, the order in which brokers stop), it
-//!    searches for the recorded outcome and reports what had to be forced. Nothing else may differ.
+//! 3. [`compare`] compares the values. A real cluster has races (`race`): which node notices an expired session first,
+//!    which fetch arrives first, the timer phase at which a fault happens, and the order in which brokers stop. The
+//!    comparison searches for a timing that gives the recorded outcome of each race, and reports the timing changes
+//!    that it needed. Any other difference is a mismatch.
 
 mod answers;
 mod checkpoints;

@@ -25,8 +25,8 @@ pub struct Done {
     pub operation: Operation,
     /// The result that the operation returned on the real cluster, if it was recorded.
     pub told: Option<String>,
-    /// How long the operation took to return its result on the real cluster. The next operation started after that
-    /// time.
+    /// How long the operation took to return its result on the real cluster. The next operation started only after this
+    /// one had returned.
     pub took: Micros,
     /// The JSON path of the operation in the file.
     pub path: Path,
@@ -39,7 +39,7 @@ pub enum Operation {
     CreateTopic {
         /// The name of the topic.
         topic: Topic,
-        /// The replicas of each partition or, as `Err`, the partition count and the replication factor.
+        /// `Ok` has the replicas of each partition. `Err` has the partition count and the replication factor instead.
         assignment: Result<Vec<Vec<i32>>, (i32, i16)>,
         /// The settings of the topic.
         settings: Vec<(String, String)>,
@@ -138,8 +138,8 @@ impl Operation {
     }
 }
 
-/// The verbs that name operations in a recording file, each with the sibling JSON keys that it allows in addition to
-/// [`ALWAYS`].
+/// The verbs that name operations in a recording file. Each verb comes with the other keys that are allowed in the same
+/// JSON object, in addition to [`ALWAYS`].
 const VERBS: &[(&str, &[&str])] = &[
     ("create_topic", &[]),
     ("delete_topic", &[]),
@@ -186,8 +186,8 @@ pub(super) struct Reader<'a> {
     pub group: RefCell<String>,
     /// The names of the producers created so far.
     pub producers: RefCell<BTreeSet<String>>,
-    /// The results of producer calls that were started on the real cluster without waiting for them. They are compared
-    /// with the simulated results in the next step.
+    /// The results of producer calls that were started on the real cluster without waiting for completion. These
+    /// results are compared with the simulated results in the next step of the recording.
     pub late: RefCell<Vec<Done>>,
 }
 
@@ -212,7 +212,8 @@ impl Reader<'_> {
         let operation = self.read(verb, &of, at)?;
         let mut told = answers::recorded(&operation, &of, at)?;
         if told.is_none() && operation.is_tool() && self.controllers.is_empty() {
-            // Recordings of ZooKeeper clusters have a result only for admin operations that failed.
+            // In recordings of ZooKeeper clusters, the result of an admin operation is stored only if the operation
+            // failed.
             told = (!matches!(operation, Operation::ElectPreferred(_))).then(|| NOTHING.to_owned());
         }
         let took = at.get("took_ms").or_else(|| at.get("after_ms"));
@@ -230,8 +231,8 @@ impl Reader<'_> {
             "kill" => Operation::Kill(self.known(of)?),
             "shutdown" => match at.get("exit").map(|code| code.integer()).transpose()? {
                 None | Some(0 | SIGTERM) => Operation::Shutdown(self.known(of)?),
-                // An exit code other than that of SIGTERM means that the process did not shut down in time and was
-                // killed.
+                // A process that shuts down cleanly after SIGTERM has a known exit code. Any other exit code means that
+                // the process did not shut down in time and was killed.
                 Some(_) => Operation::Kill(self.known(of)?),
             },
             "pause" => Operation::Pause(self.known(of)?),
@@ -305,8 +306,8 @@ impl Reader<'_> {
         let to = of.need("to")?.partition()?;
         let values = of.need("values")?.texts()?;
         let fresh = of.get("fresh").or_else(|| beside.get("fresh")).map(|yes| yes.yes_or_no()).transpose()?;
-        // A recording of a real KRaft cluster always says when a new producer was created. If it does not say so, an
-        // existing producer was reused.
+        // A recording of a real KRaft cluster always marks the operations that created a new producer. An operation
+        // without that mark reused an existing producer.
         let fresh = fresh.or_else(|| (!self.controllers.is_empty()).then_some(false));
         let mut settings = Vec::new();
         for (name, value) in of.entries()? {

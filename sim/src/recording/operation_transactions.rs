@@ -30,7 +30,7 @@ pub enum TransactionOperation {
         by: String,
         /// The id of the consumer group.
         group: String,
-        /// The next offsets to read.
+        /// The offsets to commit: for each partition, the next offset that the group will read.
         offsets: Vec<(TopicPartition, i64)>,
     },
     /// A producer call is started without waiting for its result.
@@ -39,11 +39,13 @@ pub enum TransactionOperation {
     Answer(String),
     /// WriteTxnMarkers requests to these brokers are held back.
     HoldMarkers(Vec<i32>),
-    /// The held WriteTxnMarkers requests are released. Those of a coordinator that has died meanwhile are lost.
+    /// The WriteTxnMarkers requests that were held back are released. A request is lost if the coordinator that sent it
+    /// has died in the meantime.
     ReleaseMarkers(Vec<i32>),
 }
 
-/// The verbs that name transaction operations in a recording file, each with the sibling JSON keys that it allows.
+/// The verbs that name transaction operations in a recording file. Each verb comes with the other keys that are allowed
+/// in the same JSON object.
 pub(super) const VERBS: &[(&str, &[&str])] = &[
     ("producer", &["settings"]),
     ("init", &["not_awaited"]),
@@ -138,8 +140,8 @@ impl Reader<'_> {
         Err((path, problem.near_or_list(name, known.iter().map(String::as_str))))
     }
 
-    /// Defers the result of a producer call that was started without waiting. The result arrived during the next
-    /// recorded step, so it is compared there.
+    /// Defers the comparison of a producer call's result, for a call that was started without waiting. On the real
+    /// cluster the result arrived during the next recorded step, so it is compared in that step.
     pub(super) fn defer_result(&self, done: &mut Done) {
         let Operation::Transaction(asked @ TransactionOperation::NotAwaited(_)) = &done.operation else {
             return;

@@ -26,7 +26,7 @@ use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 
-/// The time without changes after which the script that recorded the real cluster considered it stable.
+/// How long the real cluster had to stay unchanged before the recording script considered the cluster stable.
 pub(super) const QUIET: Micros = Micros::from_millis(1000);
 /// The interval at which the cluster state is polled.
 pub(super) const LOOK: Micros = Micros::from_millis(100);
@@ -47,8 +47,8 @@ pub(super) struct Player<'a> {
     pub(super) since: Offset,
     /// The state that is kept between steps while replaying transactions recorded on a real cluster.
     pub(super) watched: TransactionReplayState,
-    /// The high watermark checkpoints that were rewritten at the end of the latest step. The recording of the real
-    /// cluster may show their previous values.
+    /// The high watermark checkpoints that simulated brokers rewrote at the end of the latest step. The recording of
+    /// the real cluster may show the values from before the rewrite.
     pub(super) checkpoints: LateCheckpoints,
 }
 
@@ -214,8 +214,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Waits until the cluster's state has not changed for a second. With `wait`, also waits for delayed effects and
-    /// session expiry.
+    /// Waits until the cluster's state has not changed for a second. If `wait` is set, also waits for sessions to
+    /// expire and for other delayed effects of the step.
     fn settle(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
@@ -294,7 +294,7 @@ impl<'a> Player<'a> {
     }
 
     fn restart(&mut self, brokers: &[i32], at_once: bool, race: &Race) {
-        // Restarting a running broker shuts it down first.
+        // If the broker to restart is still running, shut it down first.
         let running: Vec<i32> =
             brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect();
         running.iter().for_each(|id| self.world.resume(self.broker(*id)));

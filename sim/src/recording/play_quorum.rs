@@ -1,8 +1,9 @@
 //! Replays a recording of a real KRaft cluster.
 //!
-//! 1. Startup is repeated with different seeds until the controller that the recording shows as active is elected.
-//! 2. The operations of a step run without pauses, except that the recording script waited for a started broker to be
-//!    ready.
+//! 1. Cluster startup is repeated with different seeds until the simulator elects the controller that was active in
+//!    the real cluster.
+//! 2. The operations of a recorded step run without pauses. The exception is starting a broker: like the recording
+//!    script, the replay waits until the broker is ready.
 //! 3. A step is complete when it has lasted as long as in the recording, every stopped broker is fenced, and nothing
 //!    has changed for a second.
 
@@ -23,12 +24,12 @@ use kafka::command::Command;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
 
-/// The longest time that the script recording a real cluster waited for the controller's periodic scan for unclean
-/// elections.
+/// The maximum time that the recording script waited for the real controller to run its periodic check for unclean
+/// leader elections.
 const SCAN: Micros = Micros::from_millis(25_000);
 
-/// The maximum number of cluster startups that are tried until the controller that was active in the real cluster wins
-/// the election.
+/// The maximum number of attempts to start the simulated cluster. Startup is repeated until the quorum elects the
+/// controller that was active in the real cluster.
 const ELECTIONS: u64 = 100;
 /// How long the script recording a real cluster waited for an expected state.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
@@ -181,8 +182,9 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Returns whether exactly the running brokers are unfenced, which takes up to a session timeout. Also returns true
-    /// if the quorum has no majority, since the controllers then cannot update registrations.
+    /// Returns whether the unfenced brokers are exactly the running brokers. Reaching that state takes up to a session
+    /// timeout. Also returns true if the quorum has no majority, since the controllers then cannot update
+    /// registrations.
     fn is_as_expected(&self) -> bool {
         let look = Look(&self.world);
         let nodes = &self.world.nodes;
@@ -199,7 +201,8 @@ impl<'a> Player<'a> {
     }
 }
 
-/// What the script recording a real cluster waited for before the next operation of a step.
+/// The condition that the recording script waited for on the real cluster before it performed the next operation of a
+/// step.
 enum Pause {
     None,
     UntilKnown,

@@ -2,10 +2,11 @@
 //!
 //! 1. The two internal topics have one partition each. They are created before the first step, with the recorded
 //!    coordinators as their preferred leaders.
-//! 2. A named producer lives across steps. Each call waits for its result, unless it is marked `not_awaited`. That
-//!    result is compared in the next step.
-//! 3. A step is complete when exactly the running brokers are registered and nothing has changed for a second. New
-//!    consumers then read all partitions from the beginning, in a copy of the world so that reading changes nothing.
+//! 2. A named producer is kept from one recorded step to the next. The replay waits for the result of each producer
+//!    call, unless the call is marked `not_awaited`. The result of such a call is compared in the next step.
+//! 3. A step is complete when the registered brokers are exactly the running brokers, and nothing has changed for a
+//!    second. New consumers then read all partitions from the beginning. They read in a copy of the simulated
+//!    cluster, so that reading does not affect later steps.
 
 use super::answers::or_nothing;
 use super::cluster::{latency, named_producer, reader_name};
@@ -39,11 +40,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The isolation levels with which partitions are read after each step.
 pub(super) const ISOLATION_LEVELS: [&str; 2] = ["read_uncommitted", "read_committed"];
-/// The maximum wait until exactly the running brokers are registered.
+/// The maximum time to wait until the registered brokers are exactly the running brokers.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// How much longer the replay waits before it reads the cluster state, in case the real cluster's state was read late.
+/// The extra time that a replay waits before it reads the simulated cluster's state. It is used to test whether the
+/// recording script read the real cluster's state late.
 const LATER: Micros = Micros::from_millis(5000);
-/// The replay assumes that a consumer has read all records once it has received nothing for this long.
+/// When a recording is replayed, a consumer is assumed to have read all records once it has received nothing for this
+/// long.
 const READING: Micros = Micros::from_millis(2000);
 
 /// The first version of OffsetFetch with which a consumer requires stable offsets (KIP-447).
@@ -74,7 +77,7 @@ pub(super) struct TransactionReplayState {
 
 /// Returns the brokers that may have been the first controller of the real ZooKeeper cluster, most likely first. Most
 /// recordings name the controller, but recordings of transactions do not. In that case all brokers are candidates, and
-/// those that are stopped later come last.
+/// brokers that the recording stops at some point come last.
 pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     let shown = recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::Controller));
     let shown = shown.and_then(|id| id.parse().ok()).filter(|id| recording.brokers.contains(id));

@@ -1,8 +1,9 @@
-//! The races of a real cluster. The simulator tries their different outcomes to match a recording of that cluster.
+//! The races that can occur in a real cluster. To match a recording of that cluster, the simulator tries the different
+//! outcomes of each race.
 //!
-//! An outcome is forced by changing what decides it in reality: the messages of one node take longer, a step starts at
-//! a different phase of periodic timers (session expiry, the leader's check for lagging followers), or the state is
-//! read sooner. The decisions of the simulated processes are never overridden.
+//! The simulator forces an outcome by changing the timing that would decide it in a real cluster. It can delay the
+//! messages of one node, start a step at a different phase of periodic timers (session expiry, the leader's check for
+//! lagging followers), or read the cluster state sooner. It never overrides the decisions of the simulated processes.
 
 use super::facts::{self, About};
 use super::file::{Recording, Step};
@@ -25,7 +26,8 @@ pub(super) struct Race {
     pub read_time: ReadTime,
     /// Whether the producer of an earlier step is reused, with its cached metadata.
     pub same_client: bool,
-    /// Whether a producer that is reused from an earlier step is due for its periodic metadata refresh when it sends.
+    /// Whether a producer's periodic metadata refresh is due when it sends records. Applies to a producer that is
+    /// reused from an earlier recorded step.
     pub refresh_is_due: bool,
     /// How long a restarted process takes to start.
     pub startup: Micros,
@@ -42,17 +44,19 @@ pub(super) struct Race {
 /// The pauses between the operations of a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Pace {
-    /// The replay pauses after the same operations as the scripts that record real clusters usually do.
+    /// The replay pauses after an operation if the scripts that record real clusters usually pause after that
+    /// operation.
     #[default]
     Usual,
     /// After a fault, the next operation starts as soon as the controllers have noticed which brokers are running.
     Known,
-    /// The opposite of the default pauses: the replay pauses only after those operations after which the scripts that
-    /// record real clusters usually do not.
+    /// The opposite of the default pauses. The replay pauses after an operation only if the scripts that record real
+    /// clusters usually do not pause there.
     Other,
 }
 
-/// The random choice in the simulated cluster that is repeated with another seed, to get the real cluster's outcome.
+/// A random choice in the simulated cluster. The replay repeats the choice with other seeds until it has the same
+/// outcome as in the real cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Drawn {
     /// The outcome of KRaft quorum elections. Holds the controller that won on the real cluster, if any.
@@ -61,20 +65,21 @@ pub(super) enum Drawn {
     Placement,
 }
 
-/// When the script that recorded a real cluster read its state after a step.
+/// The point in time, after a recorded step, at which the recording script read the state of the real cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum ReadTime {
-    /// The cluster state was read after all delayed effects of the step, such as session expiry, had had time to
-    /// happen.
+    /// The real cluster's state was read late enough for all delayed effects of the recorded step, such as session
+    /// expiry, to have happened.
     #[default]
     Settled,
-    /// The cluster state was read as soon as nothing had changed for a second.
+    /// The real cluster's state was read as soon as the cluster had been unchanged for a second.
     Soon,
-    /// The cluster state was read a few seconds after the last event that was observed on the real cluster.
+    /// The real cluster's state was read a few seconds after the last event that was observed in that cluster.
     Later,
-    /// The cluster state was read after the controller's next periodic scan for partitions without a leader.
+    /// The real cluster's state was read after the controller's next periodic scan for partitions without a leader.
     AfterScan,
-    /// The cluster state was read immediately after the step, because no change had been observed for a second already.
+    /// The real cluster's state was read immediately after the recorded step, because the cluster had already been
+    /// unchanged for a second.
     AtOnce,
 }
 
@@ -97,8 +102,8 @@ pub(super) enum Slow {
 pub(super) const SLOWER: Micros = Micros::from_millis(150);
 /// The factor by which the CPU of a slowed broker is slower.
 pub(super) const BUSIER: u32 = 2000;
-/// The number of different delays that are tried before a recorded step is replayed. Each delay changes when the step
-/// happens relative to periodic timers such as heartbeats.
+/// The number of different delays to try before replaying a step that was recorded on a real cluster. Each delay
+/// changes when the step happens relative to periodic timers such as heartbeats.
 const PHASES: u64 = 8;
 /// The increment between the delays that are tried before a recorded step is replayed.
 pub(super) const PHASE: Micros = Micros::from_millis(270);
@@ -193,8 +198,8 @@ impl fmt::Display for Race {
     }
 }
 
-/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
-/// first.
+/// Returns the timings to try when a recorded step is replayed, with the default timing first. The caller tries them in
+/// order until the simulated cluster matches the real cluster.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     if recording.coordinators.is_some() {
         return race_transactions::of_step(step, recording);
@@ -214,7 +219,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let is_fault = operations().any(has_delayed_effects);
     if operations().any(|operation| matches!(operation, Operation::Produce { .. })) {
         all.push(Race { same_client: true, ..plain.clone() });
-        // A producer sends its metadata refresh on an existing connection, which may lead to the paused broker.
+        // A producer sends its Metadata request on an existing connection, which may be the connection to the paused
+        // broker.
         let paused = step.then.as_ref().and_then(|then| then.facts.get(&About::Paused));
         if paused.is_some_and(|paused| *paused != facts::list([])) {
             all.push(Race { same_client: true, refresh_is_due: true, ..plain.clone() });
@@ -258,8 +264,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.extend(phases().map(|later| Race { later, pace: Pace::Other, ..plain.clone() }));
     }
     if operations().any(|operation| matches!(operation, Operation::Pause(_))) {
-        // When a paused broker's ZooKeeper session expires depends on the time of its last heartbeat. Try pausing the
-        // broker at each point of the heartbeat interval.
+        // The time at which a paused broker's ZooKeeper session expires depends on the broker's last heartbeat.
+        // Therefore try pausing the broker at each point of the heartbeat interval.
         let heartbeats = PHASES..recording.heartbeat.0 / PHASE.0;
         all.extend(heartbeats.map(|phase| Race { later: Micros(phase * PHASE.0), ..plain.clone() }));
     }
@@ -287,7 +293,8 @@ pub(super) fn has_delayed_effects(operation: &Operation) -> bool {
     )
 }
 
-/// Returns the timings with which to replay the final shutdown of all brokers: each order, all at once, and slow links.
+/// Returns the timings to try when replaying the final shutdown of all brokers: stopping them in each order, stopping
+/// them all at once, and slowing down network links.
 pub(super) fn of_final_shutdown(running: &[i32]) -> Vec<Race> {
     let orders = match running.len() {
         0..=4 => permutations(running),

@@ -7,19 +7,20 @@ use super::operation::Operation;
 use super::race::{Drawn, PHASE, Pace, Race, ReadTime, Slow};
 use kafka::time::Micros;
 
-/// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. Each
-/// of three controllers wins half of the elections that it can win.
+/// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. With
+/// three controllers, a controller that is able to win an election wins it with about half of the seeds.
 const DRAWS: u64 = 12;
 /// The number of different delays that are tried before a recorded step is replayed. Together the delays cover the
 /// broker heartbeat interval of two seconds.
 const PHASES: u64 = 8;
-/// The start-up times that are tried for a restarted broker. A JVM takes a few seconds.
+/// The start-up times to try when a recorded broker restart is replayed. A real broker's JVM takes a few seconds to
+/// start.
 const STARTUPS: [i64; 7] = [500, 1000, 1500, 2000, 2500, 3000, 3500];
-/// Half the period of the controller's check for expired sessions, with the default session timeout.
+/// Half of the interval at which the controller checks for expired sessions, assuming the default session timeout.
 const HALF_A_CHECK: Micros = Micros::from_millis(560);
 
-/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
-/// first.
+/// Returns the timings to try when a recorded step is replayed, with the default timing first. The caller tries them in
+/// order until the simulated cluster matches the real cluster.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let operations = || step.operations.iter().map(|done| &done.operation);
@@ -64,9 +65,9 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         let phases = (1..PHASES).map(|phase| Micros(phase * PHASE.0));
         all.extend(phases.map(|phase| Race { phase, ..pace.clone() }));
     }
-    // A restarted broker retries its registration until its old session expires. Whether a retry arrives before the
-    // controller fences the old registration depends on when the process started, and on the phase of the controller's
-    // check.
+    // A restarted broker retries its registration until its old session expires. A retry may arrive before or after the
+    // controller fences the old registration. The order depends on when the broker process started, and on when the
+    // controller runs its periodic check for expired sessions.
     let is_broker = |id: &i32| recording.brokers.contains(id);
     if operations()
         .any(|done| matches!(done, Operation::Restart { brokers, .. } if brokers.iter().any(is_broker)))
@@ -82,8 +83,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     all
 }
 
-/// Returns whether there may have been a pause after this operation on the real cluster, to wait for its effects.
-/// Recordings do not include such pauses.
+/// Returns whether the recording script may have paused after this operation to wait for the operation's effects on the
+/// real cluster. Recordings do not include such pauses.
 pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     matches!(
         operation,

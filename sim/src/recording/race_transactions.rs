@@ -8,8 +8,8 @@ use kafka::time::Micros;
 /// happens relative to the brokers' periodic timers.
 const PHASES: u64 = 6;
 
-/// Returns the timings with which to replay a recorded step until one matches the real cluster. The default comes
-/// first.
+/// Returns the timings to try when a recorded step is replayed, with the default timing first. The caller tries them in
+/// order until the simulated cluster matches the real cluster.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let mut all = vec![plain.clone()];

@@ -34,7 +34,8 @@ pub enum Whole {
     All(Kind),
 }
 
-/// A kind of state that the recording of a real KRaft cluster lists either completely or not at all.
+/// A kind of cluster state, in a recording of a real KRaft cluster. A recording lists either all values of a kind or
+/// none.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The partition states after replaying the metadata log.
@@ -154,7 +155,7 @@ fn zookeeper(at: &At<'_>, topic: Option<Topic>, seen: &mut Seen) -> Result<(), F
         let value = one.need("value")?;
         value.only(&["controller_epoch", "leader", "version", "leader_epoch", "isr"])?;
         let number = |key: &str| value.need(key)?.id();
-        // Use the key order in which Kafka writes the znode.
+        // Format the znode's JSON keys in the order in which Kafka writes them.
         let is = format!(
             "{{\"controller_epoch\":{},\"leader\":{},\"version\":{},\"leader_epoch\":{},\"isr\":{}}}",
             number("controller_epoch")?,

@@ -59,7 +59,8 @@ pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     Ok(())
 }
 
-/// Parses `partitionsPerBroker`, which may be nested by broker and then partition, or the other way round.
+/// Parses `partitionsPerBroker`. Its keys may be nested in either order: broker then partition, or partition then
+/// broker.
 fn per_broker(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     for (outer, all) in at.entries()? {
         for (inner, one) in all.entries()? {

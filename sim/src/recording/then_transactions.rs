@@ -245,7 +245,8 @@ mod tests {
             let operations = recording.steps[step].operations.iter();
             operations.map(|done| done.told.as_deref()).collect::<Vec<_>>()
         };
-        // If a producer call was started without waiting for it, its result is compared in the next recorded step.
+        // If a producer call was started without waiting for completion, the call's result is compared in the next
+        // recorded step.
         assert_eq!(told(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
         assert_eq!(told(1), [Some("KafkaException"), Some("offset 0")]);
     }

@@ -5,8 +5,9 @@
 //! - Producer ids are numbered in order of appearance: `P1`, `P2`. This maps the recorded and simulated ids one to one
 //!   over the whole recording.
 //! - Offsets and leader epochs of the two internal topics are counted from the first record observed there.
-//! - A marker's coordinator epoch is relative to the leader epoch of that first record, and at least 0. It may be older
-//!   than the leader epoch of the coordinator's partition, which also increases when a follower dies.
+//! - A marker's coordinator epoch is counted from the leader epoch of that first record, and is at least 0. The
+//!   coordinator epoch may be lower than the leader epoch of the coordinator's partition, because the leader epoch also
+//!   increases when a follower dies.
 
 use super::answers::or_nothing;
 use super::facts::{self, About, Facts};
@@ -37,7 +38,7 @@ pub(super) struct PartitionShown {
     pub index: Vec<AbortedShown>,
     /// The logs of the followers that differ from the leader's, by broker id.
     pub other_replicas: BTreeMap<i32, Vec<BatchShown>>,
-    /// The `.txnindex` entries of the followers that differ from the leader's, by broker id.
+    /// By broker id, the `.txnindex` entries of each follower whose entries differ from the leader's.
     pub other_indexes: BTreeMap<i32, Vec<AbortedShown>>,
 }
 
@@ -251,8 +252,8 @@ mod tests {
         }
     }
 
-    /// Returns the formatted state after two steps, in a cluster whose producer ids, offsets and epochs start at the
-    /// given values.
+    /// Returns the formatted state of a cluster after two recorded steps. The cluster's producer ids, offsets and
+    /// epochs start at the given values.
     fn told(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
         let mut baselines = Baselines::default();
         let one = Shown { states: vec![record(producers[0], offset, epoch)], ..Shown::default() };

@@ -75,7 +75,8 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
     rows
 }
 
-/// Writes the audit to `out`: a row for each named or lost record, and totals for the unnamed records.
+/// Writes the table of the final state of all produced records (the audit) to `out`. Each named or lost record gets a
+/// row; the other unnamed records are shown as totals.
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
     let unnamed = audit.records.each().filter(|record| !record.is_named);

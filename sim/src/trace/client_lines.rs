@@ -1,5 +1,5 @@
-//! The lines that a run's printed story has for clients: their diagnostic notes, and the results that they deliver to
-//! their applications.
+//! Builds the lines about clients in a run's printed story. These lines describe the clients' diagnostic notes, and the
+//! results that clients deliver to their applications.
 
 use super::layout::few;
 use super::lines::{Scene, Wording, epoch_of, listed, plain, story_line};
@@ -130,15 +130,16 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
                 true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
             };
-            // Print a lost connection prominently only for an application's client. Brokers, controllers and tools have
-            // many connections, and other printed lines already report the effects of losing one.
+            // Print a lost connection prominently only if the client belongs to an application. Brokers, controllers
+            // and tools have many connections, and other printed lines already report the effects when one of those is
+            // lost.
             let is_application = matches!(
                 &*scene.nodes.slot(scene.node).process,
                 Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
             );
             let zoom = if is_application { Zoom::Story } else { Zoom::Messages };
-            // Timeouts can repeat for a long time, so they share one printed line. Every other disconnection gets its
-            // own line.
+            // Timeouts can repeat for a long time, so all disconnections due to a timeout share one printed line. Every
+            // other disconnection gets its own line.
             Wording { once: *timed_out, ..plain(zoom, text) }
         }
         ClientNote::PositionChecked { epoch, end_offset, position, partition } => plain(
@@ -226,7 +227,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
             let zoom = if new.iter().any(named) { Zoom::Story } else { Zoom::Messages };
             scene.if_recorded(zoom)?;
             let cells = scene.names.cells(*partition, new.iter().copied());
-            // `max.poll.records` can end the poll in the middle of the last batch.
+            // Because of `max.poll.records`, a poll may return only part of its last batch.
             let last = new.last().map_or(*position, |batch| batch.header.last_offset());
             let part =
                 if *position <= last { format!(", up to offset {}", position.0 - 1) } else { String::new() };

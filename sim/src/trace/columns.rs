@@ -69,8 +69,8 @@ impl Columns {
         format!("{time:>width$}  {}", lanes.collect::<String>(), width = self.time)
     }
 
-    /// Returns the two parts of the header row: the time unit, and the broker ids followed by the number of brokers
-    /// that have no status column.
+    /// Returns the two parts of the header row. The first part is the time unit. The second part lists the broker ids,
+    /// followed by the number of brokers that have no status column.
     pub fn head(&self, brokers: &[BrokerId]) -> (String, String) {
         let ids: Vec<String> = self
             .places
@@ -132,8 +132,8 @@ pub(super) fn printed_lines(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item
     })
 }
 
-/// Returns whether a line is printed at the level of detail `zoom`. A repeated line is only counted at the default
-/// level, but is printed in full at the more detailed levels.
+/// Returns whether a line is printed at the level of detail `zoom`. At the default level, a repeated line is counted
+/// instead of printed. The more detailed levels print every repetition.
 pub(super) fn is_printed(line: &Line, zoom: Zoom) -> bool {
     line.zoom <= zoom && !(line.is_counted && zoom == Zoom::Story)
 }

@@ -16,11 +16,11 @@ use std::sync::Arc;
 /// The kind of text that a scenario's author adds to the printed story of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Voice {
-    /// A remark that describes what happens.
+    /// A remark in which the scenario's author describes what happens in the run.
     Says,
     /// A question to the reader.
     Asks,
-    /// The scenario author's answer to the question that they asked the reader before.
+    /// The answer to an earlier question that the scenario's author asked the reader.
     Answers,
 }
 
@@ -71,8 +71,8 @@ pub struct Line {
     pub event: EventId,
     /// The event that caused `event`.
     pub cause: EventId,
-    /// The last simulator event that the line covers. It differs from `event` if several trace events are merged into
-    /// the line.
+    /// The last simulator event that the line describes. This differs from `event` if several trace events are merged
+    /// into the line.
     pub until: EventId,
     /// The lowest level of detail at which the line is printed.
     pub zoom: Zoom,
@@ -103,7 +103,7 @@ pub struct Line {
     pub once: bool,
     /// Whether the line is merged with a similar earlier line even if other lines of the same node come between them.
     pub(super) gathers: bool,
-    /// The index of the counter that counts later occurrences of this line, which are not printed themselves.
+    /// The index of the counter for later repetitions of this line. Those repetitions are counted instead of printed.
     pub(super) others: Option<usize>,
     /// Whether this line repeats an earlier line. Such a line is only counted at the default level of detail, and is
     /// printed at the higher levels.
@@ -150,8 +150,8 @@ impl Line {
             (1, _) => ("a record".to_owned(), 1),
             (records, _) => (format!("{records} records"), 2),
         };
-        // If the line already lists an item (such as a record name) for every repetition, do not also print their
-        // number.
+        // If the line already lists an item (such as a record name) for every repetition, do not also print the number
+        // of repetitions.
         let count =
             if count < items.first.len() as u64 && until.since(self.at) <= SAME_MOMENT { 0 } else { count };
         let how_many = match records {
@@ -165,7 +165,7 @@ impl Line {
         };
         let more: Vec<&str> =
             [&*how_many, where_else, &*until].into_iter().filter(|part| !part.is_empty()).collect();
-        // No comma separates the count from the end time: "3 more until 500 ms".
+        // Do not put a comma between the count and the end time, so that the text reads "3 more until 500 ms".
         let more = more.join(if elsewhere { ", " } else { " " });
         let more = if count == 0 || more.is_empty() { String::new() } else { format!(" ({more})") };
         format!("{of}{}{what}{}{more}", self.before, self.after(number))

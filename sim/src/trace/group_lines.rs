@@ -1,5 +1,5 @@
-//! The lines that a run's printed story has for consumer groups: the diagnostic notes of the coordinator and the
-//! members, and the text that follows the API name in group requests and responses.
+//! Builds the lines about consumer groups in a run's printed story. This covers the diagnostic notes of the coordinator
+//! and the members, and the details that are printed for group requests and responses.
 
 use super::Zoom;
 use super::layout::few;
@@ -130,8 +130,8 @@ pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
     }
 }
 
-/// Returns the line for a rebalance event that an application receives. `has_none` says that the consumer owns no
-/// partitions after the event.
+/// Returns the printed line for a rebalance event that an application receives. `has_none` is true if the consumer owns
+/// no partitions after the event.
 pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (Zoom, String) {
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),

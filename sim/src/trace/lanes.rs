@@ -54,7 +54,8 @@ pub(super) struct Lanes {
     partitions: Cached<Arc<[TopicPartition]>>,
     /// The number of partitions that each broker leads, indexed by node id.
     leads: Vec<Cached<u32>>,
-    /// The broker status characters of the previous printed line. The next line usually shares this string.
+    /// The broker status characters of the previous printed line. They are kept because the next line usually has the
+    /// same characters and can reuse the string.
     last: Arc<str>,
 }
 

@@ -1,5 +1,5 @@
-//! Turns the diagnostic notes of nodes into lines of a run's printed story: one line per note, with the most important
-//! word in capitals, and the name of the release-dependent rule that decided the behaviour.
+//! Turns the diagnostic notes of nodes into lines of a run's printed story, one line per note. Each line has its most
+//! important word in capitals, and names the release-dependent rule that decided the behaviour.
 
 use super::Zoom;
 use super::layout::few;
@@ -19,8 +19,8 @@ use kafka::zookeeper::znode::{BROKER_IDS, CONTROLLER, CONTROLLER_EPOCH, ZnodeDat
 use std::fmt;
 use std::sync::Arc;
 
-/// The text of one line in a run's printed story, in parts. Two lines of one node that differ only in `item` are merged
-/// into one.
+/// The text of one line in a run's printed story, split into parts. If two lines of one node differ only in the part
+/// `item`, they are merged into one line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wording {
     /// The lowest level of detail at which the line is printed.
@@ -56,7 +56,7 @@ pub struct Scene<'a> {
     pub node: NodeId,
     /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
-    /// The names of the record batches.
+    /// The names under which record batches are printed.
     pub names: &'a Names,
     /// The records that producers sent, and whether each was acknowledged or failed.
     pub ledger: &'a Ledger,
@@ -126,7 +126,8 @@ impl Scene<'_> {
         few(&ids.iter().map(|id| self.broker(*id)).collect::<Vec<_>>(), ", ")
     }
 
-    /// Marks a printed line as being about `partition`, and as a line whose repetitions are counted instead of printed.
+    /// Marks a printed line as being about `partition`. Also marks the line so that its repetitions are counted instead
+    /// of printed.
     pub(super) fn ongoing(&self, partition: TopicPartition, wording: Wording) -> Wording {
         Wording { of: self.many.then_some(partition), once: true, ..wording }
     }
@@ -167,8 +168,8 @@ pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
         Note::Group(group, note) => story_line(super::group_lines::note(group, note, scene)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
         Note::Client(note) => super::client_lines::client(note, scene)?,
-        // Some diagnostic notes only name a release-dependent rule that was applied. They get no line, because the
-        // header of the printed run lists the rule.
+        // Some diagnostic notes only report that a release-dependent rule was applied. These notes get no line, because
+        // the header of the run's printed story already lists the rule.
         Note::Ruled(_) => return None,
     };
     wording.decided = note.decided();
@@ -201,8 +202,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             plain(Zoom::Story, format!("{of}keeps following {}, {}", scene.broker(*leader), epoch_of(*epoch)))
         }
         ReplicaNote::ControlRefused { epoch, error } => {
-            // The controller often sends the same leader epoch twice, which is not worth a line at the default level of
-            // detail.
+            // The controller often sends the same leader epoch twice. The broker's rejection of the duplicate is not
+            // printed at the default level of detail.
             let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
             let known = view.is_some_and(|view| view.leader_epoch == *epoch);
             let zoom = if known { Zoom::Messages } else { Zoom::Story };
@@ -365,7 +366,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                 scene.broker(*replica)
             ),
         ),
-        // The default level of detail already shows this rejected fetch, in a line about the leader.
+        // At the default level of detail, this rejected fetch gets no line here, because a line about the leader
+        // already shows it.
         ReplicaNote::FetchRefused { leader, offset, error } => plain(
             Zoom::Messages,
             format!(
@@ -504,12 +506,12 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{} RESIGNS, controller epoch {epoch}", scene.nodes.name(scene.node)))
         }
         ControllerNote::Event { name, routine } => {
-            // Every broker runs a controller, but only one is active. For the inactive ones, the default level of
-            // detail prints only the controller election.
+            // Every broker runs a controller, but only one controller is active. Of the events of inactive controllers,
+            // the default level of detail prints only the controller election.
             let active =
                 scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
-            // Two controller events are printed elsewhere: `BrokerChange` has its own line with the changed brokers,
-            // and a change of the replica assignment is printed where it was made.
+            // Two controller events are not printed here. `BrokerChange` has a separate line that lists the changed
+            // brokers. A change of the replica assignment is printed when the change is made.
             let shown_elsewhere = ["BrokerChange", "PartitionModifications"];
             let is_news = active && !routine && !shown_elsewhere.iter().any(|known| name.starts_with(known));
             plain(if is_news { Zoom::Story } else { Zoom::Messages }, format!("processes event {name}"))
@@ -527,7 +529,8 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             let what = if parts.is_empty() { "no change".to_owned() } else { parts.join("; ") };
             plain(Zoom::Story, format!("{event}: reads {BROKER_IDS}: {what}"))
         }
-        // The default level of detail shows failed and started brokers in the line for `BrokersChanged`.
+        // At the default level of detail, this line is left out: the line for `BrokersChanged` already shows the failed
+        // and started brokers.
         ControllerNote::BrokerFailure { brokers } => {
             plain(Zoom::Messages, format!("onBrokerFailure: {}", scene.brokers(brokers)))
         }
@@ -535,7 +538,8 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Messages, format!("onBrokerStartup: {}", scene.brokers(brokers)))
         }
         ControllerNote::PartitionState { partition, from, to } => {
-            // The line that names the new leader already shows that the partition is online again.
+            // The change to the online state needs no line of its own: the line that names the partition's new leader
+            // already shows it.
             let zoom = if *to == PartitionState::OnlinePartition { Zoom::Messages } else { Zoom::Story };
             listed(zoom, "", partition.to_string(), format!(": {from} → {to}"))
         }
@@ -639,7 +643,8 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
         ZooKeeperNote::Changed { path, version, by, .. } => {
             plain(Zoom::Messages, format!("{path} changes, version {version}, by {}", name(by)))
         }
-        // The default level of detail shows this znode deletion in the line for the end of the ZooKeeper session.
+        // At the default level of detail, this znode deletion has no line of its own. It is mentioned in the line that
+        // reports the end of the ZooKeeper session.
         ZooKeeperNote::Deleted { path, with_session: true } => {
             plain(Zoom::Messages, format!("ephemeral {path} is deleted with its session"))
         }

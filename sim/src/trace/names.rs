@@ -1,8 +1,9 @@
-//! The names under which batches are printed, such as `m1`, taken from the record values in the scenario.
+//! The names under which batches are printed, such as `m1`. The names come from the record values in the scenario.
 //!
-//! A record's name is its value, if the value is short text. The names of a batch (of a single record in message
-//! formats before v2) are read once, when a leader appends it. They are then looked up by partition, offset and CRC, in
-//! any replica's log. Whether a batch was acknowledged is stored in `Ledger`, the record of what producers sent.
+//! A record's name is its value, if the value is short text. When a leader appends a batch, the names of its records
+//! are read once. (Message formats before v2 have no batches, so each record is handled separately.) Later, a batch in
+//! any replica's log is looked up by partition, offset and CRC. Whether a batch was acknowledged is stored in `Ledger`,
+//! which tracks what producers sent.
 
 use crate::checkers::ledger::{Ledger, Outcome};
 use crate::record_name;
@@ -30,23 +31,23 @@ pub struct Names {
     batches: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The records that each group has processed, as pairs of group id and record name.
     done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
-    /// The names of the records that the latest processing step handled although their group had already processed
-    /// them.
+    /// The names of the records that were processed as duplicates in the latest processing step: their consumer group
+    /// had processed them before.
     done_again: Vec<Arc<str>>,
 }
 
-/// A list of more batches than this is abbreviated.
+/// The maximum number of batches that are printed in a list. Longer lists are abbreviated.
 const MOST_NAMED: usize = 6;
 
-/// Returns a record's value as its name if it is short text from the scenario, and not filler that a workload
-/// generated.
+/// Returns a record's value, for use as the record's name in output. Returns `None` unless the value is short text from
+/// the scenario; filler that a workload generated is not a name.
 fn name(value: Option<&[u8]>) -> Option<Arc<str>> {
     record_name::own(value?).map(Arc::from)
 }
 
 impl Names {
-    /// Stores the names of a batch that a leader appended. Unnamed batches are not stored, because a workload can
-    /// produce any number of them.
+    /// Stores the names of the records in a batch that a leader appended. A record's name is the value that the
+    /// scenario gives it. Batches of unnamed records are not stored, because a workload can produce any number of them.
     pub fn on_append(&mut self, partition: TopicPartition, batch: &RecordBatch) {
         let mut named = Vec::new();
         let end = match ControlRecord::of(batch) {
@@ -91,7 +92,7 @@ impl Names {
         &self.done_again
     }
 
-    /// The names of a batch's records, if they have any.
+    /// The names of a batch's records, if the scenario gave the records names as their values.
     pub fn of(&self, partition: TopicPartition, batch: &RecordBatch) -> &[Arc<str>] {
         let key = (partition, batch.header.base_offset, batch.header.crc);
         self.batches.get(&key).map_or(&[], |batch| &batch.records)

@@ -7,8 +7,8 @@ use kafka::partition_map::PartitionMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The partition leader that a controller most recently sent to a broker. For LeaderAndIsr, also that controller and
-/// the leader epoch.
+/// The partition leader that a controller most recently sent to a broker. If the request was LeaderAndIsr, the value
+/// also has the sending controller and the leader epoch.
 type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
 /// The leaders that controllers have already sent to brokers, and the offsets and members that group coordinators have

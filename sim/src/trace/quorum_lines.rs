@@ -1,5 +1,5 @@
-//! The lines that a run's printed story has for KRaft: the messages of the metadata quorum and its controller, and the
-//! controller's decisions.
+//! Builds the lines about KRaft in a run's printed story. These lines describe the messages of the metadata quorum and
+//! its controller, and the controller's decisions.
 
 use super::Zoom;
 use super::lines::{Scene, Wording, epoch_of, isr, plain};

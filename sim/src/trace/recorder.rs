@@ -1,10 +1,10 @@
 //! The recorder collects the entries of a run's printed story. It records nothing unless it is enabled.
 //!
-//! Trace events (`Fact`) become lines at once, because their text depends on the current state (record names, and roles
-//! for the broker status columns). Before the first [`Recorder::step`] the recorder only tracks state such as names:
-//! cluster startup is not printed. A replica table is added on role changes, truncations and `expect` steps; changes
-//! that are close in time share one table. Events that exceed the recorded level of detail are neither formatted nor
-//! stored.
+//! Trace events (`Fact`) are turned into lines at once, because the text depends on the current state: record names,
+//! and the broker roles in the status columns. Cluster startup is not printed, so before the first [`Recorder::step`]
+//! the recorder only tracks state such as record names. A replica table is added on role changes, truncations and
+//! `expect` steps; changes that are close in time share one table. Events that exceed the recorded level of detail are
+//! neither formatted nor stored.
 
 pub use super::entry::{Entry, Line, Voice};
 pub use super::fact::{Fact, MessageEvent};
@@ -40,8 +40,8 @@ pub struct Recorder {
     telling: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// The line for ZooKeeper's latest diagnostic note, if the current level of detail omits it and nothing was
-    /// recorded after it. It is kept so that it can be printed if a property violation follows directly.
+    /// The line for ZooKeeper's latest diagnostic note. It is set only if the current level of detail hides the line
+    /// and nothing was recorded after it. If a property violation comes next, the line is printed after all.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -68,7 +68,8 @@ pub struct Known<'a> {
     pub ledger: &'a Ledger,
 }
 
-/// When a trace event happened: the time, the current simulator event, and the cause of that simulator event.
+/// The context of a trace event: the time, the simulator event that is being handled, and the simulator event that
+/// caused it.
 #[derive(Copy, Clone)]
 struct Moment {
     at: Time,
@@ -93,14 +94,14 @@ impl Recorder {
         self.on || self.counts
     }
 
-    /// Collects the name of a diagnostic note, and the release-dependent rule that it cites, if
+    /// Stores the name of a diagnostic note, and the release-dependent rule that the note cites. Does nothing unless
     /// [`Recorder::count_notes`] was called.
     #[inline]
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            // Skip a kind of diagnostic note that was already counted. Comparing the address of its name is faster than
-            // comparing the text.
+            // Skip the diagnostic note if its kind was already counted. Note names are compared by address, which is
+            // faster than comparing their text.
             let name = note.name();
             if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
             {
@@ -126,7 +127,7 @@ impl Recorder {
     }
 
     /// Returns the text of a line at the default level of detail, including the summary of its repetitions. Returns
-    /// `None` if that level does not print the line, because it is a repetition itself or is too detailed.
+    /// `None` if the line is not printed at that level, because the line repeats an earlier one or is too detailed.
     pub fn sentence(&self, line: &Line) -> Option<String> {
         is_printed(line, Zoom::Story).then(|| line.text_with_repeats(self.others(line)))
     }
@@ -141,7 +142,7 @@ impl Recorder {
         &self.noted
     }
 
-    /// Returns the names of the records seen so far.
+    /// Returns the names of the records seen so far. A record's name is the value that the scenario gives it.
     pub fn names(&self) -> &Names {
         &self.names
     }
@@ -178,7 +179,7 @@ impl Recorder {
     ) {
         let nodes = known.nodes;
         let is_news = self.learn(event, at, node, &fact, known);
-        // The start of a process needs no line here: the process reports it in a diagnostic note of its own.
+        // Do not print a line here when a process starts. The process reports its own start in a diagnostic note.
         if !self.telling || matches!(fact, Fact::Life(LifeEvent::Started, _)) {
             return;
         }
@@ -192,7 +193,7 @@ impl Recorder {
         if self.tables.are_due(at) {
             self.draw();
         }
-        // If a replica table of this partition is waiting to be printed, update it, so that it reflects every line
+        // If a replica table of this partition is queued for printing, update the table so that it reflects every line
         // printed above it.
         let mut table = fact.changed_replica().filter(|changed| self.tables.awaits(*changed));
         self.aside = None;
@@ -203,7 +204,7 @@ impl Recorder {
         if let Some(partition) = table {
             self.queue_table(at, partition, nodes);
         }
-        // A process that ends changes its row in every replica table that is waiting to be printed.
+        // When a process ends, update its row in every replica table that has not been printed yet.
         if matches!(fact, Fact::Life(..)) {
             for partition in self.tables.waiting() {
                 self.queue_table(at, partition, nodes);
@@ -288,9 +289,9 @@ impl Recorder {
         }
     }
 
-    /// If the latest trace event is a ZooKeeper change at the time of a property violation, prints it even at the
-    /// default level of detail. A znode change can cause a violation before the node that wrote the znode gets the
-    /// response and reports the change.
+    /// When a property is violated, prints the latest trace event if that event is a ZooKeeper change at the same time.
+    /// It is printed even at the default level of detail. The reason is that a znode change can cause a violation
+    /// before the node that wrote the znode gets the response and reports the change.
     fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -318,8 +319,9 @@ impl Recorder {
         Arc::make_mut(&mut self.entries).push(entry);
     }
 
-    /// Updates the tracked names, logs, leaders and offsets, even during cluster startup. Returns false if the trace
-    /// event only repeats known state: controllers resend the same leaders, and consumers commit the same offsets.
+    /// Updates the tracked record names, logs, leaders and offsets, even during cluster startup. Returns false if the
+    /// trace event only repeats known state. This happens when a controller resends the same leaders, or a consumer
+    /// commits the same offsets again.
     fn learn(&mut self, event: EventId, at: Time, node: NodeId, fact: &Fact<'_>, known: Known<'_>) -> bool {
         let Known { nodes, ledger } = known;
         if let Fact::Note(note) = fact {
@@ -367,8 +369,8 @@ impl Recorder {
         true
     }
 
-    /// Adds the line for a trace event, if its level of detail is recorded. Returns the partition whose replica table
-    /// should follow the line.
+    /// Adds the line for a trace event, unless the line is more detailed than the recorded level of detail. If a
+    /// replica table should follow the line, returns that table's partition.
     fn add_line_for(
         &mut self,
         moment: Moment,
@@ -377,8 +379,8 @@ impl Recorder {
         is_news: bool,
         Known { nodes, ledger }: Known<'_>,
     ) -> Option<TopicPartition> {
-        // Some trace events are reported before the node handles the current simulator event. Their lines show the
-        // state after the previous simulator event.
+        // Some trace events are reported before the node handles the current simulator event. The printed lines of
+        // those trace events show the cluster's state as it was after the previous simulator event.
         let before = EventId(moment.event.0.saturating_sub(1));
         let as_of = if fact.is_before_step() { before } else { moment.event };
         let many = self.lanes.many(as_of, nodes);
@@ -408,7 +410,8 @@ impl Recorder {
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {
         let entries = Arc::make_mut(&mut self.entries);
-        // Merge similar trace events into one line if only lines of a higher level of detail come between them.
+        // Merge similar trace events into one line. They are merged only if every line between them belongs to a higher
+        // level of detail.
         let closer = |entry: &&mut Entry| !matches!(entry, Entry::Line(other) if other.zoom > line.zoom);
         if !line.items.is_empty()
             && !line.once
@@ -434,7 +437,7 @@ impl Recorder {
             entries.push(Entry::Line(line));
             return;
         }
-        // The higher levels of detail print every repetition of a line, so they need all lines stored.
+        // The higher levels of detail print every repetition of a line, so at those levels every line must be stored.
         let has_place =
             kind.filter(|_| line.zoom == Zoom::Story).is_none_or(|kind| self.repeats.judge(kind, &mut line));
         if has_place || self.closest > Zoom::Story {
@@ -460,7 +463,8 @@ fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &S
     let Scene { node, nodes, .. } = *scene;
     let Moment { at, event, cause } = moment;
     let Wording { zoom, of, before, item, after, several, records, decided, gathers, once, .. } = wording;
-    // Name the controller by its broker id: every broker runs one, and two may both consider themselves active.
+    // Print the controller's name with its broker id. Every broker runs a controller, and two controllers may both
+    // consider themselves active.
     let id = || nodes.broker_nodes().find(|(_, known)| *known == node).map(|(id, _)| id);
     let who = match wording.controller.then(id).flatten() {
         Some(id) => format!("controller@{id}"),
@@ -491,7 +495,8 @@ fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &S
     }
 }
 
-/// Returns the index of a recent line that `new` can be merged with, if only lines of the same node came after it.
+/// Returns the index of a recent line of the run's story that `new` can be merged with. A line qualifies only if all
+/// lines after it are about the same node.
 fn find_mergeable(entries: &[Entry], new: &Line) -> Option<usize> {
     for (place, entry) in entries.iter().enumerate().rev() {
         match entry {

@@ -1,11 +1,13 @@
 //! Summarizes repeated lines in a run's printed story: the first few are printed in full, and the last printed line
 //! shows how many more there were.
 //!
-//! 1. Trace events of the same kind count as repetitions, whatever partition, record or offset they are about.
+//! 1. Trace events of the same kind count as repetitions, even if they are about different partitions, records or
+//!    offsets.
 //! 2. An ongoing condition (a producer whose requests are rejected, a consumer whose commits fail) is printed once,
-//!    with its end time, count and items. It is printed again after a pause that is longer than the earlier pauses.
-//! 3. For every other kind, a step prints the first [`MOST`] lines: to a reader, a thousand partitions that get a
-//!    leader are one event.
+//!    with its end time, its count and the affected items. If the condition recurs after a longer pause than any
+//!    pause before, it is printed again.
+//! 3. For every other kind of event, only the first [`MOST`] lines of a scenario step are printed. For example, a
+//!    reader does not need a thousand lines when a thousand partitions get a leader.
 //!
 //! The higher levels of detail print every line.
 
@@ -25,13 +27,13 @@ const MOST_ROUTINE: u32 = 2;
 
 /// A line that repeats within this time is counted instead of printed, even if a new scenario step has started.
 const REPEAT_WINDOW: Micros = Micros(1_000_000);
-/// A line that repeats within this time in the same scenario step is counted instead of printed.
+/// If a line is repeated within this time and in the same scenario step, the repetition is counted instead of printed.
 const REPEAT_WINDOW_IN_STEP: Micros = Micros(10_000_000);
 
 /// The maximum number of partitions or items that the summary of a repeated line names.
 const NAMED: usize = 6;
-/// The maximum number of repeated lines that are stored although they are not printed, so that `trial why` can search
-/// them for the causes of a failure.
+/// The maximum number of unprinted repeated lines that are stored. They are stored so that `trial why` can search them
+/// for the causes of a failure.
 const KEPT: usize = 10_000;
 
 /// The kind of a trace event. Events of the same kind count as repetitions of each other when a run is printed.
@@ -43,8 +45,8 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// Returns the kind under which a trace event counts as a repetition, or `None` if such events must always be
-    /// printed.
+    /// Returns the kind that is used to group this trace event with its repetitions. Returns `None` if such events must
+    /// always be printed.
     pub fn of(fact: &Fact<'_>) -> Option<Kind> {
         let kind = |name, detail| Some(Kind { name, detail, most: MOST });
         match fact {
@@ -63,8 +65,8 @@ impl Kind {
     }
 }
 
-/// Returns a label that makes a diagnostic note count separately from other repetitions of its kind. For example,
-/// unclean elections are counted separately from clean ones.
+/// Returns a label that separates the repetitions of one kind of diagnostic note into groups, each with its own count.
+/// For example, unclean elections are counted separately from clean elections.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -77,7 +79,8 @@ fn detail(note: &Note) -> &'static str {
     }
 }
 
-/// Identifies a line that keeps repeating: its kind, the node name, and the text before and after its list of items.
+/// Identifies a printed line that keeps repeating. The key consists of the line's kind, the node name, and the text
+/// before and after the line's list of items.
 type OngoingKey = (Kind, [String; 3]);
 
 /// The history of a line that keeps repeating because of an ongoing condition, such as a producer's failing requests.
@@ -97,7 +100,8 @@ struct Printed {
     step: u32,
     /// The number of lines printed in full.
     cases: u32,
-    /// The index of the counter for further lines of this kind, in [`Repeats::others`].
+    /// The index in [`Repeats::others`] of the counter for further lines of the same kind, which are counted instead of
+    /// printed.
     others: usize,
 }
 
@@ -108,18 +112,19 @@ pub(super) struct RepeatSummary {
     pub count: u64,
     /// The time at which the line was last repeated.
     pub until: Time,
-    /// The node name of the printed line. `elsewhere` says whether other nodes also repeated the line.
+    /// The name of the node in the printed line. `elsewhere` is true if other nodes also repeated the line.
     by: Arc<str>,
     pub(super) elsewhere: bool,
-    /// The number of records without a printed name (such as `m1`) that the line and its repetitions are about.
+    /// The number of unnamed records that a line and its repetitions refer to. A record is unnamed if it has no short
+    /// value such as `m1`.
     pub records: u64,
-    /// The first few partitions that the line's repetitions are about.
+    /// The first few partitions that occur in the unprinted repetitions of a line.
     pub partitions: Few<TopicPartition>,
-    /// The first few items, such as record names, that the line's repetitions are about.
+    /// The first few items, such as record names, that occur in the unprinted repetitions of a line.
     pub items: Few<String>,
 }
 
-/// The first few distinct values of an unbounded list.
+/// The first few distinct values of a list that can grow to any length.
 #[derive(Clone, Debug)]
 pub(super) struct Few<T> {
     /// The first values, at most [`NAMED`].
@@ -162,13 +167,13 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// Marks the start of a new scenario step or author's remark. After it, lines that were being counted as
-    /// repetitions are printed again.
+    /// Marks the start of a new scenario step, or of a remark by the scenario's author. After this point, lines that
+    /// were being counted as repetitions are printed in full again.
     pub fn begin_step(&mut self) {
         self.step += 1;
     }
 
-    /// Returns the summary of the unprinted repetitions of `line`, if there are any.
+    /// If `line` was repeated and the repetitions were not printed, returns a summary of those repetitions.
     pub fn beside(&self, line: &Line) -> Option<&RepeatSummary> {
         self.others.get(line.others?).filter(|others| others.count + others.records > 0)
     }
@@ -185,7 +190,8 @@ impl Repeats {
             going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.print_in_full(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
-        // Add a repetition's partition and items to the printed line only if both have the same node and text.
+        // Add a repetition's partition and items to the earlier printed line only if the repetition has the same node
+        // and text as that line.
         if line.once && (line.others.is_some() || going_on.is_some() && !others.elsewhere) {
             line.of.iter().for_each(|of| others.partitions.add(of));
             line.items.iter().for_each(|item| others.items.add(item));
@@ -205,14 +211,14 @@ impl Repeats {
         !line.is_counted || self.kept <= KEPT
     }
 
-    /// Returns the index of the counter for `kind` if the maximum number of such lines was already printed in this
-    /// scenario step.
+    /// If the current scenario step has already printed the maximum number of lines of `kind`, returns the index of the
+    /// counter for further such lines.
     fn too_many(&self, kind: Kind) -> Option<usize> {
         let printed = self.printed.get(&kind)?;
         (printed.step == self.step && printed.cases >= kind.most).then_some(printed.others)
     }
 
-    /// Registers `line` as printed in full. Returns the index of the counter for its later repetitions.
+    /// Records that `line` is printed in full. Returns the index of the counter for later repetitions of the line.
     fn print_in_full(&mut self, kind: Kind, line: &mut Line) -> usize {
         let (step, others) = (self.step, self.others.len());
         let cases =
@@ -229,8 +235,8 @@ impl Repeats {
 }
 
 impl Ongoing {
-    /// Returns whether a line at time `at` in scenario step `step` continues this series of repeated lines. If so, it
-    /// is counted instead of printed.
+    /// Returns whether a new line, at time `at` in scenario step `step`, continues this series of repeated lines. If
+    /// so, the new line is counted instead of printed.
     fn is_continued_by(&self, at: Time, step: u32) -> bool {
         let pause = at.since(self.last);
         match self.step == step {

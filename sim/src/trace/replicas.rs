@@ -24,7 +24,8 @@ pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
     symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
 }
 
-/// The state of a replica when its broker last ran. The disk still holds this state unless it has lost data afterwards.
+/// The state that a replica had when its broker was last running. The broker's disk still holds this state, unless the
+/// disk has lost data since then.
 #[derive(Clone, Debug)]
 struct Last {
     epoch: LeaderEpoch,
@@ -64,7 +65,8 @@ impl Replicas {
         }
     }
 
-    /// Marks the contents of a node's logs as unknown after a power failure or disk damage, until the broker restarts.
+    /// Marks the contents of a node's logs as unknown, because of a power failure or disk damage. The contents stay
+    /// unknown until the broker restarts.
     pub fn lose(&mut self, node: NodeId) {
         for (_, last) in Arc::make_mut(&mut self.last).iter_mut().filter(|((at, _), _)| *at == node) {
             last.lost = true;
@@ -76,7 +78,7 @@ impl Replicas {
         Arc::make_mut(&mut self.damaged).insert((node, partition), offset);
     }
 
-    /// Clears the mark of a corrupted batch if the replica has truncated that batch away.
+    /// Stops marking a batch as corrupted once the replica has removed that batch by truncating its log.
     pub fn cut(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
         let Some(offset) = self.damaged.get(&(node, partition)) else { return };
         let view = nodes.broker(node).and_then(|broker| broker.replica(partition));
@@ -160,14 +162,15 @@ fn known_epoch(epoch: LeaderEpoch) -> String {
     if epoch == LeaderEpoch::NONE { String::new() } else { format!("epoch {epoch}") }
 }
 
-/// Returns the last batches of a log that are not below its start offset: at most one more than a row shows.
+/// Returns the last batches of a log, leaving out those below the log start offset. Returns at most one batch more than
+/// fits in a row of the replica table.
 fn last_batches(log: &PartitionLog) -> &[BatchInfo] {
     let batches = log.batches();
     let last = &batches[batches.len().saturating_sub(SHOWN + 1)..];
     &last[last.partition_point(|batch| batch.last_offset < log.start_offset())..]
 }
 
-/// Appends to the leader's row the log end offset that the leader has recorded for each follower.
+/// In the leader's row of the replica table, appends each follower's log end offset as the leader knows it.
 pub fn add_remembered(partition: TopicPartition, nodes: &Nodes, rows: &mut [[String; 4]]) {
     for row in rows {
         let node = nodes.find(&row[0]);

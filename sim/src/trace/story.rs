@@ -1,6 +1,7 @@
-//! Lays out the printed story of a run: a heading per scenario step, a status column per broker, one line per trace
-//! event with the release-dependent rule that decided it on the right, replica tables, violations where they happened,
-//! and the final state of every record at the end.
+//! Lays out the printed story of a run. The story has a heading per scenario step, a status column per broker, and one
+//! line per trace event. If a release-dependent rule decided an event, the rule's name is printed to the right of the
+//! line. Replica tables and violations are printed where they occur, and the final state of every record is printed at
+//! the end.
 
 use super::Zoom;
 use super::audit_lines::audit;
@@ -30,10 +31,10 @@ pub struct StoryInput<'a> {
     pub rules: Vec<(String, String)>,
     /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// Extra lines of the printed header. They describe the cluster, and then each adjacent Kafka release in which the
-    /// scenario has a different result, with the reason.
+    /// Extra lines of the printed header. The first lines describe the cluster. The others name each adjacent Kafka
+    /// release in which the scenario has a different result, and give the reason.
     pub otherwise: Vec<String>,
-    /// The recorder that holds the entries of the run.
+    /// The recorder that holds the entries of the run's printed story.
     pub recorder: &'a Recorder,
     /// The nodes at the end of the run.
     pub nodes: &'a Nodes,
@@ -63,7 +64,7 @@ pub(super) fn width() -> usize {
 }
 /// The maximum number of consecutive replica tables that are printed.
 const MOST_TABLES: usize = 8;
-/// The longest wait for an acknowledgement is reported only if it is at least this long.
+/// The longest wait for an acknowledgement is reported only if the wait lasted at least this long.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
 /// Formats the story of a run as text.
@@ -81,7 +82,7 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
         begins.map_or(String::new(), |node| format!("  {} is the controller", telling.nodes.name(node)));
     let (unit, ids) = columns.head(&brokers);
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
-    // The headings of consecutive scenario steps that have nothing printed between them.
+    // The headings of the scenario steps that have started since the last printed line.
     let mut steps: Vec<&str> = Vec::new();
     // The time of the last printed line. It keeps the printed times from going backwards: a property violation can be a
     // few microseconds earlier than the lines printed before it.
@@ -147,23 +148,24 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
     out
 }
 
-/// The replica tables of a run that are worth printing.
+/// Selects which of a run's replica tables are printed.
 struct Shown {
     /// Whether there are several partitions, in which case each table must name its partition.
     many: bool,
     /// The indexes of the printed replica tables among the recorded entries.
     tables: BTreeSet<usize>,
-    /// For each series of consecutive replica tables, the number of omitted tables, keyed by the index of the last
-    /// printed one.
+    /// The number of tables that are omitted from each series of consecutive replica tables. The key is the index of
+    /// the last printed table of the series.
     more: BTreeMap<usize, usize>,
 }
 
 impl Shown {
     /// Selects the replica tables to print. A table is printed if it has named records, such as `m1`. A table with only
-    /// unnamed records is printed only if it is in a series of consecutive tables of which one has named records.
+    /// unnamed records is printed only if it belongs to a series of consecutive tables, and some table of that series
+    /// has named records.
     fn of(telling: &StoryInput<'_>) -> Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
-        // Lines that are not printed at this level of detail do not separate consecutive replica tables.
+        // Two replica tables count as consecutive if the only lines between them are hidden at this level of detail.
         let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
             Entry::Line(line) => is_printed(line, telling.zoom),
             _ => true,
@@ -195,8 +197,8 @@ fn is_table(entry: &Entry) -> bool {
     matches!(entry, Entry::Table { .. })
 }
 
-/// Returns whether a replica table is not worth printing: it has only unnamed records, or it is empty and the run has
-/// several partitions.
+/// Returns whether a replica table should be left out of the output. A table is left out if it has only unnamed
+/// records, or if it is empty and the run has several partitions.
 fn is_uninformative(rows: &[[String; 4]], many: bool) -> bool {
     let unnamed = |cell: &str| cell.starts_with('#') || ["|", LAST_STABLE, "…"].contains(&cell);
     let bare = rows.iter().flat_map(|row| row[3].split_whitespace()).all(unnamed);
@@ -204,7 +206,8 @@ fn is_uninformative(rows: &[[String; 4]], many: bool) -> bool {
     bare && (many || traffic)
 }
 
-/// Writes the headings of consecutive scenario steps that have nothing printed between them, as many per line as fit.
+/// Writes the headings of consecutive scenario steps that have no output between them. Each line holds as many headings
+/// as fit.
 fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     let room = width() - 3;
     let mut lines: Vec<String> = Vec::new();
@@ -225,8 +228,8 @@ fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     }
 }
 
-/// Returns whether the scenario's author asks the reader a question. The scenario's description is then printed last,
-/// so that it does not reveal the answer.
+/// Returns whether the scenario contains a question for the reader. If so, the scenario's description is printed last,
+/// because the description could reveal the answer.
 fn asks(telling: &StoryInput<'_>) -> bool {
     let entries = telling.recorder.entries().iter();
     entries.into_iter().any(|entry| matches!(entry, Entry::Words { voice: Voice::Asks, .. }))

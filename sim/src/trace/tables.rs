@@ -45,12 +45,13 @@ impl Tables {
         self.waiting.iter().map(|(partition, _)| *partition).collect()
     }
 
-    /// Returns whether the pending tables have waited long enough to be printed.
+    /// Returns whether the queued replica tables should be printed now, because their delay has passed.
     pub fn are_due(&self, at: Time) -> bool {
         !self.waiting.is_empty() && at > self.since + SAME_MOMENT
     }
 
-    /// Removes all pending tables, and returns those that differ from the last table of their partition.
+    /// Removes all queued replica tables. Returns only the tables that differ from the previous table of the same
+    /// partition.
     pub fn take(&mut self) -> Vec<(TopicPartition, Rows)> {
         self.places.clear();
         let mut waiting = std::mem::take(&mut self.waiting);

@@ -120,8 +120,8 @@ fn control_characters_in_a_title_are_escaped() {
     assert!(story.starts_with(r"clear\u001b[2J verdict: holds"), "{story}");
 }
 
-/// Returns the printed story of a run in which the step `how` takes down the leader of three replicas, and a record is
-/// then produced.
+/// Returns the printed story of a run in which a partition with three replicas loses its leader, and a record is then
+/// produced. `how` is the scenario step that takes down the leader.
 fn a_leader_is_gone(how: &str) -> String {
     story_of(&format!(
         r#"{{

@@ -1,5 +1,5 @@
-//! The lines that a run's printed story has for transactions: requests, responses, tool output and the coordinator's
-//! diagnostic notes.
+//! Builds the lines about transactions in a run's printed story. These lines describe requests, responses, tool output
+//! and the coordinator's diagnostic notes.
 
 use super::Zoom;
 use super::lines::{Wording, plain};

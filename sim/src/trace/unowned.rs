@@ -13,8 +13,8 @@ use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns one `Wait` to print for each consumer group and topic with unassigned partitions. It is reported for the
-/// first member that subscribes to the topic.
+/// Returns one `Wait` to print for each consumer group and topic with unassigned partitions. Each `Wait` is attributed
+/// to the first group member that subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
@@ -53,7 +53,7 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     all
 }
 
-/// Returns the coordinator's state of the member's group, if the group is `Stable`.
+/// Returns the consumer group of `member` as its coordinator stores it, if the group is `Stable`.
 fn stable_group<'a>(member: &Member, nodes: &'a Nodes) -> Option<&'a Group> {
     let (_, coordinator) = member.membership.coordinator()?;
     let group = nodes.broker(coordinator)?.groups().group(member.membership.group())?;

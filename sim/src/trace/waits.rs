@@ -1,9 +1,9 @@
-//! The lines that a run's printed story has for clients that wait for a long time: what they wait for, and why it does
-//! not arrive.
+//! Builds the lines about long-waiting clients in a run's printed story. Each line says what a client is waiting for,
+//! and why that has not arrived.
 //!
-//! All clients are checked every second. A wait that lasts for [`LONG`] is reported once, if its reason is known: a
-//! machine that is off, a paused process, a cut network link, a held message, a partition with no eligible leader, or a
-//! session that has not expired yet. A wait without such a reason ends by itself.
+//! All clients are checked every second. If a wait lasts for [`LONG`] and its reason is known, the wait is reported
+//! once. The known reasons are a machine that is off, a paused process, a cut network link, a held message, a partition
+//! with no eligible leader, and a session that has not expired yet. A wait without such a reason ends by itself.
 
 use super::unowned::unowned;
 use crate::checkers::excuse::known_brokers;
@@ -68,8 +68,8 @@ impl Waits {
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
-                // When a client waits for a coordinator or for metadata, print every new reason: no other line shows
-                // that a group has no coordinator, or that a topic has been created.
+                // When a client waits for a coordinator or for metadata, print a line each time the reason for the wait
+                // changes. No other line shows that a group has no coordinator, or that a topic has been created.
                 if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
@@ -168,8 +168,8 @@ impl WaitContext<'_> {
                 .any(|parked| parked.held_by.is_some())
         };
         let why = match self.nodes.slot(peer).status {
-            // The machine must be off: if only the process had ended, its operating system would have closed the
-            // connection.
+            // The remote machine must be powered off. If only the remote process had ended, its operating system would
+            // have closed the connection.
             Status::Down => "the remote machine is off, and the connection stays open",
             Status::Paused => "the remote process is paused",
             Status::Up if self.is_cut(peer) => NETWORK_CUT,
@@ -186,7 +186,8 @@ impl WaitContext<'_> {
         links.is_cut(self.client, peer) || links.is_cut(peer, self.client)
     }
 
-    /// Returns the reason why a running leader does not acknowledge a write, if an ISR member is down or paused.
+    /// If a running leader cannot acknowledge a write because an ISR member is down or paused, returns a description of
+    /// that reason.
     fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let missing = state.isr.iter().find_map(|member| {
@@ -252,8 +253,8 @@ impl WaitContext<'_> {
         }
     }
 
-    /// Returns the reason why a running coordinator delays its JoinGroup response, if another member has not rejoined
-    /// yet.
+    /// If a running coordinator delays its JoinGroup response because another member has not rejoined yet, returns a
+    /// description of that reason.
     fn late_member(&self, coordinator: NodeId) -> Option<String> {
         let own = &self.member()?.membership;
         let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
@@ -279,8 +280,8 @@ impl WaitContext<'_> {
         Some(format!("{partition} has no leader: {}", self.leaderless(*partition)?))
     }
 
-    /// Returns a reason if every broker that this client knows is down or unreachable. The client keeps retrying those
-    /// brokers.
+    /// If every broker that this client knows is down or unreachable, returns that as the reason why the client is
+    /// waiting. The client keeps retrying those brokers.
     fn no_reachable_broker(&self) -> Option<String> {
         let known = known_brokers(self.client, self.nodes)?;
         let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;

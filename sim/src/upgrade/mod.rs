@@ -2,8 +2,9 @@
 //! (stories) that show the differences.
 //!
 //! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other rule changes, and defaults.
-//! 2. `stories` looks for a story that ends differently because of a change. It runs the story in both releases, and in
-//!    the newer one with the old value of the rule. A story is named only if that rule makes the difference.
+//! 2. `stories` looks for a built-in scenario that ends differently because of a change. It runs the scenario in both
+//!    releases, and once more in the newer release with the changed rule set to its old value. The report names the
+//!    scenario only if that rule causes the difference.
 //! 3. `report` formats the result as text or JSON.
 
 mod report;
@@ -29,7 +30,7 @@ pub struct Upgrade {
     pub gone: Vec<&'static Fix>,
     /// The bugs that the upgrade introduces.
     pub new: Vec<&'static Fix>,
-    /// The changes in release-dependent rules of behaviour that no fixed or new bug explains.
+    /// The release-dependent rules that change in the upgrade for a reason other than a fixed bug or a new bug.
     pub decisions: Vec<Decision>,
     /// The settings whose defaults differ, or that only one of the releases has.
     pub settings: Vec<Setting>,
@@ -67,8 +68,8 @@ const KINDS: [ConfigKind; 4] =
 impl Upgrade {
     /// Compares two releases.
     pub fn between(from: Release, to: Release) -> Upgrade {
-        // If one of the two releases supports only ZooKeeper and the other also supports it, assume that the cluster
-        // uses ZooKeeper in both.
+        // If one release supports only ZooKeeper, and the other release supports ZooKeeper too, assume that the cluster
+        // uses ZooKeeper in both releases.
         let keeps_zookeeper =
             from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum();
         let flaws = |had: Release, has: Release| {
@@ -80,8 +81,8 @@ impl Upgrade {
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
-        // A bug may be both introduced and fixed between the two releases. The release-dependent rule that models the
-        // bug then has different values in the two releases, although they behave the same.
+        // A bug may have been introduced after the older release, and fixed before the newer one. The two releases then
+        // behave the same, although the release-dependent rule that models the bug has different values in them.
         let is_past = |rule: &str, value: &RuleValue| {
             let came_later =
                 |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);

@@ -56,8 +56,8 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     page.text
 }
 
-/// Returns the built-in scenario that demonstrates this fix. Scenarios for other fixes with the same Kafka issue number
-/// do not count.
+/// Returns the built-in scenario that demonstrates this fix. Several fixes can share a Kafka issue number; a scenario
+/// that demonstrates one of the other fixes is not returned.
 fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
     stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
 }

@@ -1,10 +1,12 @@
 //! Finds built-in scenarios (stories) that end differently because of an upgrade.
 //!
-//! A built-in scenario is a candidate for a Kafka issue if its `read` list names the issue, or names a
-//! release-dependent rule that only this issue changes in the upgrade. (A scenario about one change of a rule says
-//! nothing about the rule's other changes.) Each candidate is run in both releases. If the results differ, it is run
-//! again in each release, with the values that the issue's rules have in the other release. If neither result changes,
-//! something else caused the difference.
+//! A built-in scenario is a candidate for demonstrating a Kafka issue if its `read` list names the issue. It is also a
+//! candidate if the list names a release-dependent rule, and this issue is the only one that changes the rule in the
+//! upgrade. (A scenario about one change of a rule says nothing about the rule's other changes.)
+//!
+//! Each candidate is run in both releases. If the results differ, the candidate is run again in each release, but with
+//! the issue's rules set to their values from the other release. If that changes neither result, the difference has a
+//! cause other than the issue.
 
 use super::Upgrade;
 use crate::builtin::SCENARIOS;
@@ -28,15 +30,16 @@ pub struct Seen {
     pub story: &'static str,
     /// The scenario's result before and after the upgrade, as text.
     pub came: [String; 2],
-    /// The release-dependent rules that change the scenario's result. The same Kafka issue may also have fixed other
-    /// behaviour.
+    /// The release-dependent rules that change the scenario's result. The fix for the Kafka issue may also have changed
+    /// other rules, which are not listed here.
     pub rules: Vec<&'static str>,
 }
 
-/// The result of a run, reduced to what matters to users.
+/// The parts of a run's result that matter to Kafka users.
 #[derive(Clone, Debug)]
 struct RunSummary {
-    /// A count for each kind of harm (violations, lost records, failed requests and so on), the most severe kind first.
+    /// A count for each kind of problem in a run (violations, lost records, failed requests and so on), the most severe
+    /// kind first.
     damage: Vec<u64>,
     /// The violations and losses, as text.
     judged: String,
@@ -48,9 +51,9 @@ struct RunSummary {
 const MOST_EVENTS: u64 = 300_000;
 
 impl RunSummary {
-    /// Runs a scenario in `release`, with the values that the release-dependent `rules` have in release `old`. Returns
-    /// `None` if the run does not finish, or if the scenario overrides rules itself and so does not represent the
-    /// release.
+    /// Runs a scenario in `release`, but sets the release-dependent `rules` to their values from release `old`. Returns
+    /// `None` if the run does not finish. Also returns `None` if the scenario has rule overrides of its own, because
+    /// such a run does not represent the release.
     fn of(
         ready: &ValidScenario,
         release: Release,
@@ -97,7 +100,8 @@ impl RunSummary {
         })
     }
 
-    /// Describes two results by their violations and losses or, if those are equal, by their client statistics.
+    /// Describes the results of two runs by their violations and losses. If those are equal in both runs, describes the
+    /// client statistics instead.
     fn apart(one: &RunSummary, other: &RunSummary) -> [String; 2] {
         match one.judged == other.judged {
             true => [one.clients.clone(), other.clients.clone()],
@@ -106,7 +110,7 @@ impl RunSummary {
     }
 }
 
-/// Clients' waiting times are compared in multiples of this duration when two releases are compared.
+/// When two releases are compared, clients' waiting times are measured in multiples of this duration.
 const WAIT_UNIT: Micros = Micros(5_000_000);
 
 /// A built-in scenario that ends differently in the two releases, with both results.
@@ -130,12 +134,12 @@ fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
 pub(crate) struct Effect {
     /// Whether the result for clients is worse after the upgrade.
     pub is_worse: bool,
-    /// The release-dependent rules whose change alone is enough to change the scenario's result.
+    /// The release-dependent rules that each change the scenario's result when only that one rule is changed.
     pub rules: Vec<&'static str>,
 }
 
-/// Returns the effect of an upgrade on a scenario that was validated for both releases and takes about `events` events.
-/// Returns `None` if the result for clients is the same.
+/// Returns how an upgrade changes the result of a scenario, or `None` if clients see the same result in both releases.
+/// The scenario must be validated for both releases. `events` is the approximate number of simulator events in one run.
 pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {

@@ -8,8 +8,8 @@ use crate::scenario::run::first_era;
 use crate::scenario::validate::{ValidScenario, validate_with};
 use kafka::era::Era;
 
-/// Validates a scenario for the requested run, and for the second run that `beside` describes: `2.8.1`, or
-/// `min.insync.replicas=1`. Everything else is equal in both runs.
+/// Validates a scenario for two runs: the requested run, and a second run for comparison. `beside` gives the only
+/// difference between them: a release such as `2.8.1`, or a setting such as `min.insync.replicas=1`.
 ///
 /// # Errors
 /// The first problem in the scenario or the options.

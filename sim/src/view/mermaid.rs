@@ -11,7 +11,7 @@ use std::fmt::Write;
 pub const MARK: &str = "%% written by trial view";
 /// The maximum number of characters in a label. Longer labels are truncated.
 const LONGEST: usize = 160;
-/// Mermaid refuses a longer diagram by default (`maxTextSize`, in UTF-16 units).
+/// The maximum length of a diagram that Mermaid draws by default (`maxTextSize`), in UTF-16 code units.
 const MAX_TEXT_SIZE: usize = 50_000;
 
 /// Returns a warning if Mermaid will not draw this diagram with its default configuration.
@@ -55,7 +55,7 @@ pub fn mermaid(picture: &ViewModel<'_>) -> String {
     };
     line(format!("Note over {all}: {} ({})", plain(&head.title), head.era));
     for told in story {
-        // Before drawing this event, draw the messages that arrived up to it.
+        // Before drawing this event, draw the messages that arrived no later than the event.
         let later = arrows.split_off(&EventId(told.event.0 + 1));
         for (event, messages) in std::mem::replace(&mut arrows, later) {
             for message in messages {

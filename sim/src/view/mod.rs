@@ -72,7 +72,7 @@ pub struct End {
 /// The lines in the story of a run that describe the events which led to a failure.
 #[derive(Clone, Debug)]
 pub struct Causes {
-    /// The failure's name.
+    /// The name of the failure, such as the name of a violated property.
     pub of: String,
     /// The indexes, in the story of the run, of the lines that led to the failure.
     pub places: Vec<usize>,

@@ -20,7 +20,7 @@ pub enum Kind {
     Says,
     /// A question from the author to the reader.
     Asks,
-    /// The author's answer to a question.
+    /// The scenario author's answer to a question that the scenario asks the reader.
     Answers,
     /// An event that a node reported.
     Fact,
@@ -54,7 +54,8 @@ pub struct Told {
     pub at: Time,
     /// The kind of the line.
     pub kind: Kind,
-    /// The name of the node that the line is about, or of the controller on that node.
+    /// The name of the node that a line of the run's story is about. If the line is about the controller on that node,
+    /// this is the controller's name.
     pub who: String,
     /// The index of the node that reported the line.
     pub node: Option<usize>,
@@ -77,7 +78,8 @@ pub(super) fn told(
     let entries = recorder.entries();
     let mut story: Vec<Told> = Vec::new();
     let mut places = Vec::new();
-    // An entry that no simulator event produced, such as the author's remark, gets the event of the preceding line.
+    // Some entries of a run's story, such as remarks by the scenario's author, come from no simulator event. Such an
+    // entry uses the event of the preceding line.
     let mut now = moments.first;
     for (index, entry) in entries.iter().enumerate() {
         let plain = |event: EventId, kind: Kind, text: String| Told {
@@ -135,9 +137,9 @@ pub(super) fn told(
     (story, places)
 }
 
-/// Returns the last simulator event before the next scenario step or reported event in `entries`. The HTML page shows
-/// the cluster's state after that event. A step's heading then does not show the step's effects yet, and an author's
-/// remark shows everything that happened before it.
+/// Returns the last simulator event that precedes the next scenario step or reported event in `entries`. The HTML page
+/// shows the cluster's state after the returned event. As a result, selecting a step's heading shows the state before
+/// the step takes effect, and selecting an author's remark shows everything that happened before the remark.
 fn before(entries: &[Entry], moments: &Moments) -> EventId {
     let last = moments.last_until(Time::NEVER);
     let mut until = last;

@@ -30,7 +30,7 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
     for (index, (at, cause)) in (0..).zip(&moments.events) {
         times.push(at.since(before).0);
         before = *at;
-        // If an event was caused by an event during cluster startup, its cause is stored as 0.
+        // If an event's cause happened during cluster startup, the cause is stored as 0.
         back.push(cause.0.checked_sub(first).map_or(0, |cause| index - cause.min(index)));
     }
     let mut sent = first;
@@ -227,7 +227,7 @@ fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
     if let Some((name, value)) = told.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
-    // Leave out the JSON keys that the line's object already has.
+    // Copy the trace event's fields into the line's JSON object, but leave out the keys that the object already has.
     if let Value::Object(facts) = &told.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts
