@@ -382,8 +382,8 @@ fn same_work(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Benchmarks reducing a failing scenario to fewer steps on one thread, and prints how many events are saved by
-/// resuming from clones of the simulation.
+/// Benchmarks the shrinking of a failing scenario to fewer steps, on one thread. Also prints how many events the
+/// shrinker avoids simulating because it resumes from saved copies of the simulation.
 fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
     for (name, release) in [("high-watermark", "0.10.2"), ("diverging-fetch", "2.8.0")] {

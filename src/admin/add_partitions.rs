@@ -176,7 +176,8 @@ impl AddPartitions {
     }
 }
 
-/// Refuses an assignment that names unknown brokers, or does not have one list for each of the `added` partitions.
+/// Rejects a replica assignment that names unknown brokers, or that does not have one replica list for each of the
+/// `added` partitions.
 fn check_request(
     lists: &[Vec<BrokerId>],
     added: i32,

@@ -29,9 +29,9 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::node::Env;
 use crate::time::{Micros, Time};
 
-/// The total timeout and the request timeout of the admin tools, by Kafka release. Before 2.0 both are the Scala
-/// client's `request.timeout.ms`, and from 2.0 on the Java client's. From 2.5 on the total timeout is
-/// `default.api.timeout.ms` (KIP-533).
+/// The total timeout and the request timeout of the admin tools, by Kafka release. Before 2.0, both timeouts are the
+/// `request.timeout.ms` of the Scala admin client. From 2.0 on, both are the `request.timeout.ms` of the Java admin
+/// client. From 2.5 on, the total timeout is `default.api.timeout.ms` instead (KIP-533).
 const TIMEOUTS: &[(Release, (Micros, Micros))] = &[
     (Release::FIRST, (Micros::from_millis(5_000), Micros::from_millis(5_000))),
     (Release::new(2, 0, 0), (Micros::from_millis(120_000), Micros::from_millis(120_000))),

@@ -159,7 +159,8 @@ impl ControllerRequest {
                 Readiness::Ready => Ok(node),
                 Readiness::Waiting => Err(Time::NEVER),
                 Readiness::NotBefore(at) => {
-                    // The controller may have moved by the time the reconnect back-off ends.
+                    // Forget the controller and look it up again later, because it may have moved by the time the
+                    // reconnect back-off ends.
                     self.controller = None;
                     Err(at)
                 }

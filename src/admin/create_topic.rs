@@ -200,7 +200,8 @@ fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> 
         return refused(&format!("Duplicate replica assignment found: Map({})", listed(lists, ", ")));
     }
     if era.release.look_up(CONSECUTIVE) == Some(&true) {
-        // Like Kafka, check that the partition numbers are consecutive only by comparing their sum.
+        // Check that the partition numbers are consecutive. Like Kafka, this only compares their sum with the sum of 0
+        // to n - 1.
         let count = assignment.len() as i64;
         let sum: i64 =
             assignment.keys().filter(|number| **number >= 0).map(|number| i64::from(*number)).sum();

@@ -4,8 +4,8 @@
 //! 2. Create `/admin/delete_topics/<topic>`, which exists until the controller has handled it. The tool does not wait
 //!    for that. It also succeeds if the topic is already marked for deletion.
 //!
-//! The controller decides whether the topic is deleted. It is not with `delete.topic.enable=false`, the default up to
-//! 0.11.
+//! The controller decides whether the topic is deleted. The topic is not deleted if `delete.topic.enable=false`, which
+//! is the default up to 0.11.
 //!
 //! Left out: `--if-exists`, and lists of topics. From 3.0 on Kafka's tool sends a request to a broker, which rejects it
 //! if deletion is disabled, and waits for the deletion.

@@ -24,7 +24,7 @@ pub struct BrokerMetadata {
 
 /// The start index and the initial replica shift for replica placement.
 pub enum Start<'a> {
-    /// Use this value as both the start index and the replica shift of the placement.
+    /// A fixed value that is used as both the start index and the replica shift of the replica placement.
     Fixed(usize),
     /// Choose the start index and then the replica shift of the placement at random.
     Drawn(&'a mut dyn Entropy),
@@ -114,8 +114,8 @@ fn chain(
     let mut racks = BTreeSet::from([&ring[first].rack]);
     let mut step = 0;
     while chosen.len() < replicas {
-        // In the circular broker list `ring`, a follower is between 1 and `ring.len() - 1` positions after the first
-        // replica, so the first replica's broker is never chosen again.
+        // `ring` is a circular list of brokers. A follower is placed between 1 and `ring.len() - 1` positions after the
+        // first replica, so a follower never lands on the first replica's broker.
         let broker = &ring[(first + 1 + (distance + step) % (ring.len() - 1)) % ring.len()];
         step += 1;
         let rack_is_due = !racks.contains(&broker.rack) || racks.len() == rack_count;

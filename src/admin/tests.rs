@@ -174,8 +174,8 @@ fn partitions_are_added_and_never_taken_away() {
     use KafkaError::*;
     let mut tools = Tools::new("2.8", THREE);
     assert_eq!(tools.run(assigned("t", &[(0, &[1, 10])])), Ok(()));
-    // Replica placement for the added partitions starts at partition 0's leader (broker index 1), as if all partitions
-    // had been created together.
+    // The added partitions are placed as if all partitions had been created together. The placement therefore uses the
+    // leader of partition 0 (broker index 1) as its start index.
     assert_eq!(tools.run(add("t", 3, None)), Ok(()));
     let placed = r#"{"version":1,"partitions":{"0":[1,10],"1":[10,1],"2":[0,10]}}"#;
     assert_eq!(tools.show("/brokers/topics/t").as_deref(), Some(placed));
@@ -312,7 +312,8 @@ fn one_preferred_election_at_a_time_and_of_partitions_that_exist() {
     assert_eq!(tools.show(path).as_deref(), Some(one));
     assert_eq!(tools.run(Command::DeleteZnode(path.to_owned())), Ok(()));
 
-    // An election with an empty partition list covers all partitions for which the controller has created a znode.
+    // If no partitions are given, the preferred leader election covers every partition for which the controller has
+    // created a znode.
     tools.write("/brokers/topics/t/partitions", ZnodeData::Empty);
     tools.write("/brokers/topics/t/partitions/0", ZnodeData::Empty);
     assert_eq!(tools.run(elect(&[])), Ok(()));

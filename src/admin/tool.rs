@@ -60,7 +60,7 @@ pub(super) fn unexpected(error: ZkError, path: &str) -> OperatorError {
     failed(format!("KeeperErrorCode = {code} for {path}"))
 }
 
-/// Returns the result of a step that sent exactly one ZooKeeper operation.
+/// Returns the result of the single ZooKeeper operation that an admin tool sent in its previous step.
 pub(super) fn only(outcome: Outcome) -> Result<OpResult, ZkError> {
     let mut results = outcome.into_iter();
     match (results.next(), results.next()) {
@@ -162,8 +162,8 @@ impl WriteConfig {
         Next::Ask(vec![op])
     }
 
-    /// Handles the result of writing a topic's config znode. Returns false if the write must be retried, as a create
-    /// instead of an update or the reverse.
+    /// Handles the result of writing a topic's config znode. Returns false if the write must be retried with the other
+    /// operation: a create if the update failed, or an update if the create failed.
     pub fn is_written(&mut self, outcome: Outcome) -> Result<bool, OperatorError> {
         match only(outcome) {
             Ok(_) => Ok(true),

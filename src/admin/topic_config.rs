@@ -86,7 +86,8 @@ impl AlterTopicConfig {
                 }]))
             }
             Stage::Notify => match only(outcome) {
-                // The sequential znode can exist only if this tool created it and retried after a lost connection.
+                // `NodeExists` counts as success. The sequential znode can already exist only if this tool created it,
+                // lost the connection, and retried.
                 Ok(_) | Err(ZkError::NodeExists) => Ok(Next::Done),
                 Err(error) => Err(unexpected(error, CONFIG_CHANGES)),
             },

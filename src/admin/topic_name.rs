@@ -11,7 +11,8 @@ const MAX_LENGTH: usize = 249;
 /// From 0.11 on, the error messages for topic names come from the clients library.
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
-/// Whether CreateTopics refuses the name of the metadata log, with ZooKeeper and with KRaft.
+/// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
+/// and with KRaft.
 const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 2), true)];
 
 fn is_legal(letter: char) -> bool {

@@ -33,7 +33,7 @@ impl Default for FetchSessionHandler {
 
 impl FetchSessionHandler {
     /// Whether the fetch session still has partitions. If so, a fetcher with nothing left to fetch must send one more
-    /// request to remove them.
+    /// request, to remove those partitions from the session.
     pub fn is_open(&self) -> bool {
         !self.next.is_full() && !self.partitions.is_empty()
     }
@@ -64,8 +64,8 @@ impl FetchSessionHandler {
         if self.partitions == wanted {
             return;
         }
-        // The wanted partitions are nearly always in the session's order, so each search starts just after the previous
-        // match.
+        // The partitions to fetch are nearly always in the same order as in the fetch session, so each search starts
+        // just after the previous match.
         let mut place = 0;
         let mut changed = Vec::new();
         self.partitions.retain_mut(|known| match find(wanted, known.partition, &mut place) {
@@ -114,7 +114,8 @@ impl FetchSessionHandler {
     }
 }
 
-/// Finds a partition's entry, searching from index `place` first, and sets `place` to the index after the entry.
+/// Finds a partition in the list `wanted`. The search starts at index `place`, and `place` is then set to the index
+/// after the match.
 #[inline]
 fn find<'a>(
     wanted: &'a [FetchPartition],

@@ -1,7 +1,8 @@
 //! A producer forgets the metadata of topics that it no longer sends to (`ProducerMetadata.retainTopic`).
 //!
 //! Topics expire only when a Metadata response arrives. The next `send()` to a forgotten topic waits for metadata, for
-//! up to `max.block.ms`. Rule `idle-topic` says when the idle time starts, and which response removes the topic.
+//! up to `max.block.ms`. The release-dependent rule `idle-topic` selects when a topic's idle time starts, and which
+//! Metadata response removes the topic.
 
 use crate::ids::Topic;
 use crate::node::Env;
@@ -26,8 +27,8 @@ pub(super) struct IdleTopics {
 enum Expiry {
     /// The topic's idle timer has not started yet. It starts with the next Metadata response.
     NotStarted,
-    /// The topic was just added to the producer's metadata. The first Metadata response never expires it. A later
-    /// response does, if it arrives at or after this time.
+    /// The topic was just added to the producer's metadata. The first Metadata response never expires the topic. A
+    /// later response expires it if that response arrives at or after the given time.
     NewUntil(Time),
     /// The topic's metadata expires with the first Metadata response at or after this time.
     At(Time),

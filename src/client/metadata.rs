@@ -54,8 +54,8 @@ struct KnownPartition {
     leader: Option<BrokerId>,
     /// The leader epoch of `leader`.
     epoch: Option<LeaderEpoch>,
-    /// The partition's newest leader epoch that the client has seen in any response. If it is newer than the cached
-    /// leader's epoch, the client does not use the cached leader.
+    /// The newest leader epoch of the partition that the client has seen in any response. If this epoch is newer than
+    /// the epoch of the cached leader, the client does not use the cached leader.
     seen: Option<LeaderEpoch>,
     /// Whether the last Metadata response for the partition was ignored because its leader epoch was stale.
     is_doubted: bool,
@@ -82,7 +82,8 @@ pub struct Metadata {
     awaits_topics: bool,
     /// The number of consecutive Metadata responses in which a requested topic was missing.
     missing_topic_responses: u32,
-    /// When a producer forgets the metadata of its unused topics. `None` for other clients, which keep their topics.
+    /// Tracks when a producer forgets the metadata of its unused topics. `None` for other clients, which never forget
+    /// topics.
     idle_topics: Option<IdleTopics>,
     /// The consumer's subscription pattern. The client also tracks the metadata of all topics that match it.
     pattern: Option<TopicPattern>,
@@ -101,8 +102,8 @@ pub struct Metadata {
     failures: u32,
     /// A counter that increases whenever the metadata is replaced.
     version: u64,
-    /// How much earlier than `metadata.max.age.ms` the metadata from the next response expires, so that clients do not
-    /// all refresh at the same time.
+    /// The metadata from the next response expires this much earlier than `metadata.max.age.ms`. The shift keeps
+    /// clients from all refreshing at the same time.
     ahead: Micros,
 }
 
@@ -141,7 +142,8 @@ impl Metadata {
     }
 
     /// Shifts the periodic metadata refresh, so that clients do not all refresh at the same time. The current metadata
-    /// expires earlier by the duration that `phase` returns. If there is no metadata yet, the first response does.
+    /// expires earlier by the duration that `phase` returns. If the client has no metadata yet, the shift applies to
+    /// the metadata from the first response.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let age = phase(Periodic::Metadata, self.max_age);
         match self.expires_at {
@@ -331,7 +333,7 @@ impl Metadata {
         self.racks.get(&partition).cloned().unwrap_or_else(|| vec![None])
     }
 
-    /// Whether the back-off after the next failed update is still below `retry.backoff.max.ms`.
+    /// Whether the back-off that would follow one more failed metadata update is still below `retry.backoff.max.ms`.
     pub(super) fn back_off_is_growing(&self) -> bool {
         self.back_off.is_growing(self.failures)
     }
@@ -369,8 +371,9 @@ impl Metadata {
         Some(self.brokers[index].1)
     }
 
-    /// Returns when the next update is due (`timeToNextUpdate`): never, while the client tracks no topics. A producer
-    /// that has forgotten all its topics still refreshes the list of brokers.
+    /// Returns when the next metadata update is due (`timeToNextUpdate`). No update is due while the client tracks no
+    /// topics. The exception is a producer whose topics have all expired as idle, which still refreshes the list of
+    /// brokers.
     #[inline]
     pub fn due_at(&self) -> Time {
         if self.topics.is_empty()

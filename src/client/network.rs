@@ -56,8 +56,8 @@ pub struct ClientSettings {
     pub rebootstraps: bool,
 }
 
-/// Implements `From` to extract the network settings from a client config that has these fields. Each client sets
-/// `max_in_flight` itself.
+/// A macro that implements `From` for a client config type, to extract the network settings from it. `max_in_flight` is
+/// not extracted: each client sets that itself.
 macro_rules! settings_of {
     ($($config:ty),*) => {$(
         impl From<&$config> for ClientSettings {
@@ -84,8 +84,8 @@ macro_rules! settings_of {
 settings_of!(ProducerConfig, ConsumerConfig);
 
 impl ClientSettings {
-    /// Enables or disables the connection setup timeout according to rule `setup-timeout`. If the rule enables the
-    /// timeout in a Kafka release that lacks the setting, the default of 10 to 30 seconds applies.
+    /// Enables or disables the connection setup timeout, as the release-dependent rule `setup-timeout` selects. If the
+    /// timeout is enabled in a Kafka release that has no setting for it, the default of 10 to 30 seconds applies.
     pub fn by_rules(self, rules: &Rules) -> ClientSettings {
         let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
         let connection_setup =
@@ -101,8 +101,8 @@ pub enum Readiness {
     Ready,
     /// The connection is in its reconnect back-off until this time.
     NotBefore(Time),
-    /// The client must wait for a network event: the connection is being opened, it has the maximum number of in-flight
-    /// requests, or a metadata update goes first.
+    /// The client must wait for a network event. Either the connection is being opened, or it has the maximum number of
+    /// in-flight requests, or a Metadata request must be sent first.
     Waiting,
 }
 
@@ -197,8 +197,8 @@ impl NetworkClient {
         }
     }
 
-    /// Returns the next request that was lost with its connection. The order depends on the release (rule
-    /// `lost-requests`).
+    /// Returns the next request that was lost with its connection. The order of these requests depends on the Kafka
+    /// release (see the release-dependent rule `lost-requests`).
     #[inline]
     pub fn next_lost(&mut self) -> Option<CallId> {
         self.next_loss().map(|(call, _)| call)
@@ -258,8 +258,8 @@ impl NetworkClient {
         gives_up.min(self.next_timer(now))
     }
 
-    /// Returns when a producer's sender thread must next call [`Self::poll`]. In some releases the sender does not wake
-    /// up for the connection setup timeout, so this can be later than [`Self::deadline`].
+    /// Returns when a producer's sender thread must next call [`Self::poll`]. In some Kafka releases the sender thread
+    /// does not wake up for the connection setup timeout, so the returned time can be later than [`Self::deadline`].
     pub fn deadline_of_sender(&self, now: Time) -> Time {
         let sleeps = || !self.era.rules.setup_timeout.wakes(self.metadata.due_at() <= now);
         let looks_at = |connection: &Connection| match connection.is_connecting() && sleeps() {
@@ -269,7 +269,8 @@ impl NetworkClient {
         self.connections.iter().map(looks_at).fold(self.next_timer(now), Time::min)
     }
 
-    /// When the next metadata update, rebootstrap or close of an idle connection is due.
+    /// Returns the earliest time at which the client must update its metadata, rebootstrap, or close an idle
+    /// connection.
     #[inline]
     fn next_timer(&self, now: Time) -> Time {
         self.next_metadata(now).min(self.bootstrap.triggers_at).min(self.next_idle())
@@ -356,7 +357,8 @@ impl NetworkClient {
         self.send_within(to.into(), version, request, timeout, env)
     }
 
-    /// Sends a request with its own timeout. A request without a timeout expects no response.
+    /// Sends a request with a timeout that the caller chooses. If the caller gives no timeout, the request expects no
+    /// response.
     pub fn send_within(
         &mut self,
         to: Route,
@@ -486,9 +488,10 @@ impl NetworkClient {
         }
         self.metadata.request_update();
         // A client rebootstraps when a metadata update is due and every known broker is in its reconnect back-off. The
-        // metadata back-off starts at twice the reconnect back-off, so while it is still growing, a broker is always
-        // available for the update. Once it reaches its maximum, random jitter decides whether Kafka's client
-        // rebootstraps. The simulated client then always does.
+        // metadata back-off starts at twice the reconnect back-off. So as long as the metadata back-off is still
+        // growing, some broker's reconnect back-off ends before the update is due, and the client does not rebootstrap.
+        // Once the metadata back-off has reached its maximum, random jitter decides whether Kafka's client
+        // rebootstraps. The simulated client always rebootstraps in that case.
         let delays_rebootstrap = self.settings.rebootstraps
             && channel == Channel::Data
             && self.metadata.back_off_is_growing()

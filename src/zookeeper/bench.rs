@@ -38,7 +38,8 @@ pub(crate) struct Bench<N> {
     pub cut: BTreeSet<usize>,
     /// The nodes whose requests arrive but whose responses are lost.
     pub deaf: BTreeSet<usize>,
-    /// Makes a node lose ZooKeeper's responses: holds the node's index, and how many more responses it still receives.
+    /// A pending fault: the index of a node, and the number of ZooKeeper responses that the node still receives. All
+    /// later responses to the node are lost.
     pub answers_left: Option<(usize, u32)>,
     server: TestEnv,
     clients: Vec<TestEnv>,

@@ -115,9 +115,9 @@ impl ZooKeeper {
         self.tree.states_version()
     }
 
-    /// Returns, sorted, the partitions whose state or assignment may have changed after the counter
-    /// [`ZooKeeper::partition_states_version`] had the value `version`. Returns `None` if any partition may have
-    /// changed.
+    /// Returns the partitions whose state or assignment may have changed since the counter
+    /// [`ZooKeeper::partition_states_version`] had the value `version`, sorted. Returns `None` if the changes cannot be
+    /// narrowed down to specific partitions.
     pub fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         self.tree.changed_since(version)
     }
@@ -127,8 +127,8 @@ impl ZooKeeper {
         self.tree.assignments_version()
     }
 
-    /// Returns a partition's replicas, including both the old and the new ones of a reassignment: those in
-    /// `/brokers/topics` and, up to 2.3, the targets in `/admin/reassign_partitions`. Empty if the topic does not
+    /// Returns a partition's replicas. During a reassignment, both the old and the new replicas are included. They are
+    /// read from `/brokers/topics` and, up to 2.3, also from `/admin/reassign_partitions`. Empty if the topic does not
     /// exist.
     pub fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
@@ -143,9 +143,10 @@ impl ZooKeeper {
         assigned
     }
 
-    /// Returns the replicas that a reassignment removes from a partition, or none until every target replica is in the
-    /// ISR. From that point the controller treats only the target replicas as assigned. It sends the leader this
-    /// assignment before it shrinks the ISR (step B3 of KIP-455; earlier releases do the same).
+    /// Returns the replicas that a reassignment removes from a partition. The result is empty until every target
+    /// replica is in the ISR. From that point on, the controller treats only the target replicas as assigned. The
+    /// controller sends this assignment to the leader before it shrinks the ISR (step B3 of KIP-455; earlier releases
+    /// do the same).
     pub fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();
@@ -155,8 +156,8 @@ impl ZooKeeper {
         else {
             return Vec::new();
         };
-        // The controller completes the reassignment that it has recorded in the topic's znode, even if
-        // `/admin/reassign_partitions` holds a newer request that it has not read yet.
+        // The controller completes the reassignment that it has recorded in the topic's znode. It does so even if
+        // `/admin/reassign_partitions` holds a newer request, which the controller has not read yet.
         let is_ready = |broker| held.removing.contains(broker) || state.isr.contains(broker);
         if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
             return held.removing.clone();
@@ -396,8 +397,8 @@ impl ZooKeeper {
         env.push(Effect::Push { connection, event });
     }
 
-    /// Sets the watches of a client that has reconnected, or fires those whose znode changed after `zxid`
-    /// (`DataTree.setWatches`).
+    /// Sets the watches of a client again after it has reconnected (`DataTree.setWatches`). A watch whose znode changed
+    /// after `zxid` fires immediately instead.
     fn set_watches(&mut self, zxid: i64, watched: WatchedPaths, connection: ConnectionId, env: &mut Env<'_>) {
         for path in watched.data {
             let fired = match self.tree.get(&path) {
@@ -446,7 +447,8 @@ impl ZooKeeper {
                 "failed to delete the ephemeral znode {path} of an ending session: {deleted:?}"
             );
             note(env, || ZooKeeperNote::Deleted { path: path.clone(), with_session: true });
-            // The ending session may watch this znode too. ZooKeeper notifies it before closing the connection.
+            // The session that is ending may itself watch this ephemeral znode. ZooKeeper notifies the session before
+            // it closes the connection.
             self.fire(&Change::Deleted(path), env);
         }
         let ended = self.sessions.end(id);

@@ -34,7 +34,7 @@ pub enum SessionUser {
     Broker,
     /// The controller uses the ZooKeeper session.
     Controller,
-    /// A partition leader that writes its ISR to ZooKeeper.
+    /// A partition leader uses the ZooKeeper session to write its ISR.
     IsrWriter,
     /// An admin tool uses the ZooKeeper session.
     Operator,
@@ -138,8 +138,9 @@ struct Watched {
     children: BTreeSet<Path>,
 }
 
-/// The client side of a ZooKeeper session. Submissions are sent in order. Those in flight when the connection is lost
-/// are resent after the session reconnects (`retryRequestUntilConnected`), so a create may find its own znode.
+/// The client side of a ZooKeeper session. Submitted operations are sent in order. Operations that are in flight when
+/// the connection is lost are resent after the session reconnects (`retryRequestUntilConnected`). A resent create may
+/// therefore find the znode that its first attempt created.
 #[derive(Clone, Debug)]
 pub struct Session {
     /// The requested session timeout, or the negotiated one once a session is established.
@@ -156,7 +157,7 @@ pub struct Session {
     watched: Watched,
     in_flight: VecDeque<(CallId, Sent)>,
     /// The submitted groups of ZooKeeper operations that have not completed, in order. Groups are numbered
-    /// consecutively, and the field `answered` holds the number of the first one.
+    /// consecutively. The number of the first group in this queue is stored in the field `answered`.
     submissions: VecDeque<Submission>,
     answered: u64,
 }
@@ -202,8 +203,8 @@ impl Session {
         self.enqueue(user, ops, false, env)
     }
 
-    /// Submits operations as one atomic multi. On failure, the outcome has the error at the index of the operation that
-    /// failed, and [`ZkError::RuntimeInconsistency`] at all others.
+    /// Submits ZooKeeper operations as one atomic multi. If the multi fails, the operation that caused the failure gets
+    /// its own error as its result. All other operations get [`ZkError::RuntimeInconsistency`].
     pub fn submit_multi(&mut self, user: SessionUser, ops: Vec<Op>, env: &mut Env<'_>) -> Ticket {
         self.enqueue(user, ops, true, env)
     }
@@ -271,15 +272,16 @@ impl Session {
         answer: Result<Response, Disconnected>,
         env: &mut Env<'_>,
     ) -> Vec<SessionEvent> {
-        // A lost request is resent after the channel reports the disconnect. Responses on old connections are ignored.
+        // Ignore a request that failed with its connection: it is resent after the disconnect is reported. Also ignore
+        // responses that arrive on an old connection.
         let Ok(Response::ZooKeeper(response)) = answer else { return Vec::new() };
         let sent = match self.in_flight.front() {
             Some((first, sent)) if *first == call => *sent,
             _ => return Vec::new(),
         };
         self.in_flight.pop_front();
-        // The zxid in the handshake response does not count as seen, because the client has not seen the changes made
-        // while it was disconnected.
+        // Do not update the last seen zxid from the handshake response, because the client has not yet seen the changes
+        // that were made while it was disconnected.
         if !matches!(sent, Sent::Handshake) {
             self.zxid = self.zxid.max(response.zxid);
         }
@@ -337,7 +339,8 @@ impl Session {
                 data.remove(&event.path) | exists.remove(&event.path) | children.remove(&event.path)
             }
         };
-        // A notification without a watch belongs to an expired session, or was already delivered.
+        // Ignore a notification for which the client has no watch. Either the watch belonged to an expired session, or
+        // the notification was already delivered.
         if watched { vec![SessionEvent::Watch(event)] } else { Vec::new() }
     }
 
@@ -401,7 +404,8 @@ impl Session {
         let is_valid = match to {
             Link::Idle => false,
             Link::BackingOff { .. } => matches!(from, Link::Opening { .. } | Link::Live { .. }),
-            // The client also reconnects directly when the server reports that the session has expired.
+            // When the server reports that the session has expired, the client reconnects without a back-off, so that
+            // transition is valid too.
             Link::Opening { connected: false, .. } => {
                 !matches!(from, Link::Opening { connected: false, .. } | Link::Closing | Link::Closed)
             }
@@ -438,7 +442,7 @@ impl Session {
         env.push(Effect::Send { to, channel, call, version: 0, expects_answer: true, request });
     }
 
-    /// Sends those of the ZooKeeper operations submitted under `ticket` that have no result yet.
+    /// Sends the ZooKeeper operations that were submitted under `ticket`, except for those that already have a result.
     fn send_submission(&mut self, ticket: Ticket, env: &mut Env<'_>) {
         let submission = self.submission(ticket);
         if submission.unanswered == 0 {
@@ -542,8 +546,8 @@ impl Session {
             return events;
         }
         events.push(SessionEvent::Expired);
-        // Like a new ZooKeeper client object, request the configured session timeout again and connect without a
-        // backoff.
+        // A real client creates a new ZooKeeper object after its session expires. So request the configured session
+        // timeout again, and connect without a backoff.
         self.timeout = self.asked;
         self.connected_before = false;
         self.connect(env);

@@ -281,7 +281,7 @@ fn watches_survive_a_lost_connection_and_fire_for_what_was_missed() {
             fired("/brokers/ids", WatchKind::ChildrenChanged),
         ]
     );
-    // The watches that fired are gone, and the others are set again.
+    // The watches that have fired are removed. The client sets the other watches again.
     change(&mut bench, ephemeral("/brokers/ids/8"));
     change(&mut bench, ephemeral("/never"));
     change(&mut bench, Op::SetData { path: "/admin".into(), data: ZnodeData::Empty, version: None });

@@ -52,8 +52,9 @@ impl Sessions {
         time.next_in_step(self.a_tick, TICK)
     }
 
-    /// Moves ZooKeeper's ticks so that one falls at the time `a_tick`, and recomputes every session's expiry.
-    /// `silent_for` takes a client's node and timeout, and returns how long ago that client was last active.
+    /// Shifts ZooKeeper's ticks so that one tick falls at the time `a_tick`, and recomputes every session's expiry. The
+    /// closure `silent_for` takes a client's node and session timeout, and returns how long ago that client was last
+    /// active.
     pub fn shift(&mut self, now: Time, a_tick: Time, silent_for: impl Fn(NodeId, Micros) -> Micros) {
         self.a_tick = a_tick;
         for session in self.alive.values_mut() {
@@ -172,7 +173,8 @@ impl Sessions {
         self.next_expiry = self.alive.values().map(|session| session.expires_at).min();
     }
 
-    /// Returns a session that has expired by `now`: of those with the earliest expiry, the one with the smallest id.
+    /// Returns a session that has expired by `now`. If there are several, picks the earliest expiry time, and then the
+    /// smallest session id.
     pub fn expired(&self, now: Time) -> Option<SessionId> {
         let due = self.next_expiry.filter(|due| *due <= now)?;
         self.alive.iter().find(|(_, session)| session.expires_at == due).map(|(id, _)| *id)

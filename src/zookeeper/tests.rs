@@ -282,11 +282,13 @@ fn sessions_expire_at_the_tick_after_their_timeout() {
     assert_eq!(server.open(1, 1).1, Micros::from_millis(4000), "at least two ticks");
     assert_eq!(server.open(2, 3_600_000).1, Micros::from_millis(40_000), "at most twenty");
     server.at(100).step(Input::PeerGone { connection: ConnectionId(2) });
-    // A ping at 100 ms plus the 4000 ms timeout is rounded up to the next tick, so the session expires at 6 s.
+    // The client pings at 100 ms and has a timeout of 4000 ms. The sum is rounded up to the next ZooKeeper tick, so the
+    // session expires at 6 s.
     server.ask(1, ZooKeeperRequest::Ping);
     server.op(1, ephemeral("/controller")).expect("new");
     assert_eq!(server.zookeeper.deadline(), Some(Time(6_000_000)));
-    // A ping exactly on a tick postpones the session's expiry by a whole extra tick.
+    // If a ping arrives exactly on a ZooKeeper tick, the session expires one whole tick later than the timeout alone
+    // would require.
     server.at(2000).ask(1, ZooKeeperRequest::Ping);
     assert_eq!(server.zookeeper.deadline(), Some(Time(8_000_000)));
     server.at(7999).step(Input::Wake);

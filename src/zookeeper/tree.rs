@@ -15,8 +15,8 @@ use std::sync::Arc;
 /// The root's path.
 const ROOT: &str = "/";
 
-/// How many recent changes to partition states and assignments the znode tree remembers. This is more than a single
-/// simulation event makes.
+/// How many recent changes to partition states and assignments the znode tree remembers. The number is larger than the
+/// number of changes in any single simulation event.
 const RECENT: usize = 64;
 
 /// One znode.
@@ -63,11 +63,13 @@ pub(super) struct Tree {
     states: PartitionMap<Arc<Znode>>,
     states_version: u64,
     assignments_version: u64,
-    /// The most recent changes to partition states and assignments, oldest first. Each incremented `states_version`.
+    /// The most recent changes to partition states and assignments, oldest first. Each of these changes increased
+    /// `states_version` by one.
     recent: VecDeque<Recent>,
     /// Whether `/admin/reassign_partitions` has ever been written. No version counter tracks that znode.
     has_reassignment_znode: bool,
-    /// During a multi, the replaced znodes in order, for rolling back.
+    /// While a multi (an atomic group of operations) runs, the previous value of each changed znode, in order. Used to
+    /// roll back the multi if it fails.
     journal: Option<Vec<(Path, Option<Arc<Znode>>)>>,
 }
 
@@ -135,8 +137,9 @@ impl Tree {
         self.assignments_version
     }
 
-    /// Returns, sorted, the partitions whose state or assignment may have changed after the counter `states_version`
-    /// had the value `version`. Returns `None` if that value is too old, or if any partition may have changed.
+    /// Returns the partitions whose state or assignment may have changed since the counter `states_version` had the
+    /// value `version`, sorted. Returns `None` if the changes cannot be narrowed down to specific partitions, for
+    /// example because `version` is too old.
     pub fn changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         let count = usize::try_from(self.states_version.checked_sub(version)?).ok()?;
         let first = self.recent.len().checked_sub(count)?;

@@ -25,7 +25,7 @@ use std::sync::Arc;
 pub(super) struct Piece {
     pub(super) start: u64,
     pub(super) extent: Extent,
-    /// Whether this still holds all the data of the original append to the file.
+    /// Whether this piece of the file still has all the data that was originally appended.
     pub(super) whole: bool,
 }
 
@@ -40,8 +40,8 @@ pub struct File {
     length: u64,
     common: u64,
     tail: Option<Arc<Vec<Piece>>>,
-    /// The file's truncations that removed durable data and are not durable themselves yet. Each is its sequence number
-    /// in the file system journal and the resulting file length.
+    /// The file's truncations that are not durable yet, and that removed durable data. Each entry has the truncation's
+    /// sequence number in the file system journal, and the resulting file length.
     truncations: Vec<(u64, u64)>,
 }
 
@@ -103,8 +103,8 @@ impl File {
         if self.recent.len() == CHUNK {
             let chunk = std::mem::replace(&mut self.recent, Vec::with_capacity(CHUNK));
             let sealed = Arc::make_mut(&mut self.sealed);
-            // Compress the file's previous chunk: reads are nearly always at the end of the file and rarely go back
-            // that far.
+            // Compress the chunk before the file's last chunk. Nearly all reads are at the end of the file, so that
+            // chunk is rarely read again.
             if let Some(last) = sealed.last_mut() {
                 last.pack();
             }
@@ -175,8 +175,8 @@ impl File {
         removed
     }
 
-    /// Removes the file's data from position `length` on. Removed data that was durable stays durable until the next
-    /// flush.
+    /// Removes the file's data from position `length` on. Until the next flush, a power failure can bring back the part
+    /// of the removed data that was durable.
     fn remove_keeping_durable(&mut self, length: u64) -> Vec<Piece> {
         let removed = self.remove_from(length);
         if length < self.common {
@@ -206,8 +206,8 @@ impl File {
         self.tail.is_some()
     }
 
-    /// Makes the file's truncations durable, up to but excluding the sequence number `number` in the file system
-    /// journal. The data that they removed is lost permanently.
+    /// Makes those truncations of the file durable whose sequence number in the file system journal is below `number`.
+    /// The data that they removed is lost permanently.
     pub fn commit_truncations(&mut self, number: u64) {
         let committed = self
             .truncations

@@ -40,11 +40,11 @@ use std::sync::Arc;
 use tree::Tree;
 use write_back::WriteBack;
 
-/// The threshold for freeing the memory of files that are closed and deleted. Finding them takes a scan of every file,
-/// so they are freed only when there are more than this many, and more than 1/`PART` of all files.
+/// The threshold for freeing the memory of files that are closed and deleted. Finding such files takes a scan of all
+/// files. They are therefore freed only when their number exceeds both this threshold and 1/`PART` of all files.
 const GARBAGE: u32 = 64;
 const PART: u32 = 16;
-/// A read or write costs one extra microsecond for this many bytes.
+/// A read or write takes one additional microsecond each time it transfers this number of bytes.
 const BYTES_PER_MICRO: u64 = 64 * 1024;
 const NAME_COST: u64 = 5;
 
@@ -53,8 +53,8 @@ struct Slot {
     file: File,
     /// The time at which the file became dirty. Meaningful only while the file has unflushed changes.
     dirty_since: Time,
-    /// The sequence number, in the file system journal, of the file's latest truncation. 0 if the file has not been
-    /// truncated after the operating system last wrote it back.
+    /// The sequence number of the file's latest truncation in the file system journal. It is 0 if the file has not been
+    /// truncated since the operating system last wrote the file back.
     truncated: u64,
     /// The process incarnation that has the file open, or 0 if the file is closed.
     opened_in: u32,
@@ -217,7 +217,8 @@ impl SimDisk {
             let file = &mut Arc::make_mut(slot).file;
             file.commit_truncations(journal.unwrap_or(0));
             match survives {
-                // Data written after a file truncation survives the power failure only if the truncation does.
+                // If the power failure undoes a truncation of the file, the data that was written after the truncation
+                // is lost too.
                 _ if journal.is_some() && file.truncations().next().is_some() => file.lose_all(),
                 Survives::Nothing => file.lose_all(),
                 Survives::SomePrefix => file.lose_suffix(draw),
@@ -229,8 +230,8 @@ impl SimDisk {
         self.end_of_life();
     }
 
-    /// Chooses how much of the uncommitted file system journal survives a power failure. The operations with a sequence
-    /// number below the result survive.
+    /// Chooses how much of the uncommitted file system journal survives a power failure. Returns a sequence number: the
+    /// journal operations with a lower number survive.
     fn journal_left(&self, survives: Survives, draw: &mut dyn FnMut() -> u64) -> u64 {
         let truncations = self
             .truncations
@@ -278,7 +279,8 @@ impl SimDisk {
             }
             DiskFault::Wipe => {
                 self.tree = Arc::default();
-                // Files that a running process has open are wiped too: every existing handle fails.
+                // The wipe includes files that a running process has open, so every later use of an existing file
+                // handle fails.
                 for slot in Arc::make_mut(&mut self.slots) {
                     *slot = Arc::default();
                 }
@@ -365,8 +367,8 @@ impl SimDisk {
         if *unreadable { Err(DiskError::Io) } else { Ok(file) }
     }
 
-    /// Returns a file that is about to be changed or flushed. If the operating system would have written the file back
-    /// by now, its data is first made durable.
+    /// Returns a file that is about to be changed or flushed. First makes the file's data durable if the operating
+    /// system's periodic write-back would have written it by now.
     #[inline]
     fn open_file_mut(&mut self, file: FileId) -> Result<&mut File, DiskError> {
         let slot = self.slot(file).ok_or(DiskError::Io)?;
@@ -438,8 +440,8 @@ impl SimDisk {
         })
     }
 
-    /// Adds `files` to the count of files that may be both closed and deleted. When the count passes a threshold, frees
-    /// the memory of all such files.
+    /// Adds `files` to the estimated number of files that are both closed and deleted. When that number passes a
+    /// threshold, frees the memory of all such files.
     fn may_be_garbage(&mut self, files: u32) {
         self.garbage += files;
         if self.garbage > GARBAGE.max(self.slots.len() as u32 / PART) {

@@ -30,12 +30,12 @@ pub(super) const LOOSE: u64 = 128;
 /// The memory overhead in bytes of one [`Piece`] of a file in a compressed chunk.
 pub(super) const PACKED: u64 = 8;
 
-/// The maximum average size, in bytes, of the appends in a file chunk that is compressed as a whole. Larger appends are
-/// not compressed together, because reading one of them would decompress all.
+/// A chunk of a file is compressed as a whole only if the average size of its appends is at most this many bytes.
+/// Larger appends are not compressed together, because reading one of them would require decompressing the whole chunk.
 const SMALL: u64 = 512;
 
-/// The file size above which a simulated file's large appends are compressed, each separately ([`super::shrunk`]). Most
-/// files are shorter.
+/// Once a simulated file exceeds this size, each of its large appends is compressed separately ([`super::shrunk`]).
+/// Most files never reach this size.
 const LONG: u64 = 512 * 1024;
 
 /// The codec for chunks of simulated files. The fastest is enough: the data is rarely read again, and one producer's
@@ -166,7 +166,7 @@ thread_local! {
 #[derive(Default)]
 struct Pool {
     known: BTreeMap<u64, Weak<Packed>>,
-    /// When the map `known` reaches this size, the entries of chunks that no file uses any more are removed.
+    /// When the map `known` reaches this size, it is cleaned up: chunks that no file uses any more are removed from it.
     full: usize,
 }
 

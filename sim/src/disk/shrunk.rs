@@ -1,9 +1,10 @@
 //! Compresses the large record batches of a long simulated file. Each batch body is compressed separately, so that it
 //! can be read without the others.
 //!
-//! The first access to fresh memory is slow, especially in a virtual machine, so compressing a workload's data is
-//! faster than keeping it uncompressed. Replicas share batch bodies and fill the same chunk at nearly the same time.
-//! The first replica compresses the chunk, and the others recognize its bodies by their memory addresses.
+//! Compressing a workload's data is faster than keeping it uncompressed, because the first access to newly allocated
+//! memory is slow, especially in a virtual machine. Replicas share batch bodies in memory, and fill the same chunk of
+//! their files at nearly the same time. The first replica compresses the chunk. The other replicas reuse the result,
+//! which they find by the memory addresses of the batch bodies.
 
 use super::file::Piece;
 use bytes::Bytes;
@@ -23,8 +24,8 @@ pub(super) struct Shrunk {
     end: u64,
 }
 
-/// A recently compressed chunk of a file, together with its uncompressed data. Other replicas recognize that data by
-/// its memory address, so it is kept here to prevent the address from being reused.
+/// A recently compressed chunk of a file, together with its uncompressed data. Other replicas recognize the
+/// uncompressed data by its memory address. Keeping the data here prevents that address from being reused.
 struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,
@@ -40,8 +41,8 @@ impl Shrunk {
     /// Compresses consecutive pieces of a file, or reuses the chunk that another replica made from the same pieces.
     pub fn of(loose: Arc<Vec<Piece>>) -> Arc<Shrunk> {
         RECENT.with_borrow_mut(|recent| {
-            // Drop the cached chunks whose batch bodies no other replica holds, because no replica can request them
-            // again.
+            // Drop a cached chunk once no other replica holds its record batches. No replica can then ask to compress
+            // the same chunk again.
             recent.retain(|known| {
                 Arc::strong_count(&known.loose) > 1 || !known.loose[0].extent.body.is_unique()
             });
@@ -99,7 +100,8 @@ fn with_body(piece: &Piece, change: impl FnOnce(&[u8]) -> Bytes) -> Piece {
     Piece { extent: Extent { body: change(&piece.extent.body), ..piece.extent }, ..*piece }
 }
 
-/// Returns whether two lists of file pieces share the same batch bodies in memory, with equal headers and positions.
+/// Returns whether two lists of file pieces (appends) are identical: their batch bodies are the same objects in memory,
+/// and their headers and positions are equal.
 fn are_same(some: &[Piece], others: &[Piece]) -> bool {
     let is_same = |(one, other): (&Piece, &Piece)| {
         std::ptr::eq::<[u8]>(&*one.extent.body, &*other.extent.body)

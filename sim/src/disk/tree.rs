@@ -164,7 +164,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Returns whether any directory operation is not durable yet.
+    /// Returns whether there is a directory operation that is not durable yet.
     pub fn has_pending(&self) -> bool {
         !self.changed.is_empty()
     }
@@ -176,8 +176,7 @@ impl Tree {
         }
     }
 
-    /// Makes the directory operations durable, up to but excluding the sequence number `operation` in the file system
-    /// journal.
+    /// Makes those directory operations durable whose sequence number in the file system journal is below `operation`.
     pub fn flush_before(&mut self, operation: u64) {
         for number in self.changed.clone() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);
@@ -228,8 +227,9 @@ impl Tree {
         directories.flat_map(|directory| directory.pending.iter().map(|(number, at, _)| (*number, *at)))
     }
 
-    /// Simulates a power failure. `survives` decides whether each pending operation reached the disk. Its arguments are
-    /// the operation's index in its directory, that directory's number of pending operations, and the journal number.
+    /// Simulates a power failure. The closure `survives` decides whether each pending directory operation reached the
+    /// disk. The closure gets the operation's index in its directory, that directory's number of pending operations,
+    /// and the operation's sequence number in the file system journal.
     pub fn lose_power(&mut self, mut survives: impl FnMut(usize, usize, u64) -> bool) {
         while let Some(number) = self.changed.pop_first() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);

@@ -4,9 +4,9 @@
 //! for 30 s (`vm.dirty_expire_centisecs`), including later writes to it. A power failure therefore loses at most the
 //! last 35 s. A log that is written continuously loses between 0 and 35 s.
 //!
-//! The checks are not simulated as events. A file records when it became dirty. Before a change or a power failure, the
-//! disk computes whether the file has been written back since ([`WriteBack::is_over`]). The file cannot contain changes
-//! from after that write-back, because each change makes the same test first.
+//! The periodic checks are not simulated as events. Instead, a file records when it became dirty. Before a change or a
+//! power failure, the disk computes whether a check would have written the file back by now ([`WriteBack::is_over`]).
+//! Because this is computed before every change, a write-back never includes changes that were made after it.
 //!
 //! Left out: memory pressure (`vm.dirty_ratio`), disks that fail in the meantime, and the journal's own commit
 //! interval, which is shorter on ext4. Names and lengths are written back as late as data.
@@ -25,8 +25,8 @@ pub struct WriteBack {
     pub now: Time,
     /// How long data stays dirty before it is written back. `None` disables write-back.
     pub after: Option<Micros>,
-    /// A reference time at which the operating system checks for data to write back. The check repeats at a fixed
-    /// interval before and after this time.
+    /// One of the times at which the operating system checks for data to write back. All other checks are a whole
+    /// number of intervals before or after this time.
     pub a_look: Time,
 }
 

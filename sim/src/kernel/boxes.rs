@@ -1,7 +1,8 @@
 //! A pool that reuses the heap allocations (`Box`es) of delivered messages for new messages. A box that was just read
 //! is still in the CPU cache.
 
-/// The maximum number of spare boxes in the pool: about as many messages as a process sends when it handles one input.
+/// The maximum number of unused `Box` allocations that the pool keeps. This is about the number of messages that a
+/// process sends when it handles one input.
 const KEPT: usize = 8;
 
 /// A pool of spare heap allocations (`Box`es) to reuse for messages. Each holds a placeholder value.

@@ -50,7 +50,8 @@ impl Calendar {
         self.next.unwrap_or(Key::NEVER)
     }
 
-    /// Takes the next scheduled command. It is cloned if a fork of the simulation shares the list, and moved otherwise.
+    /// Takes the next scheduled command. The command is cloned if a fork of the simulation shares the list of commands,
+    /// and moved out of the list otherwise.
     pub fn pop(&mut self) -> Option<(NodeId, Command)> {
         self.next?;
         let taken = match Arc::get_mut(&mut self.entries) {

@@ -9,8 +9,8 @@ use kafka::command::Delivery;
 /// the results of producers' `send()` calls.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct Changes {
-    /// The number of events that changed a process's status or role, a replica's role, leader epoch or ISR, or any
-    /// znode.
+    /// The number of events that changed any of the following: a process's status or role, a replica's role, leader
+    /// epoch or ISR, or a znode.
     pub roles: u64,
     /// The number of events that changed any state of a replica.
     logs: u64,

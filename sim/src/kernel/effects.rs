@@ -24,9 +24,9 @@ use kafka::time::{Micros, Time};
 /// Returns how long a node's connection attempt waits for a response, unless the node cancels it earlier.
 ///
 /// A client picks its first `bootstrap.servers` entry at random, and a scenario cannot control that choice. In Kafka
-/// before 2.7, picking an unreachable broker costs two minutes. The simulator gives such a bootstrap connection the 10
-/// s timeout instead. Otherwise the result of a scenario that starts a client while a broker is down would depend on
-/// the seed.
+/// before 2.7, a client that picks an unreachable broker waits two minutes for the connection. In the simulator, such a
+/// bootstrap connection times out after 10 s instead. Otherwise, if a scenario starts a client while a broker is down,
+/// its result would depend on the seed.
 fn connect_timeout(slot: &NodeSlot) -> Micros {
     let is_bootstrapping = match &*slot.process {
         Process::Producer(producer) => producer.is_bootstrapping(),
@@ -236,8 +236,8 @@ impl World {
         let Some(connection) = self.kernel.network.connections.get(id) else { return };
         let ((from, to), channel) = (connection.ends(direction), connection.channel);
         if let Some(fact) = packet_fact(packet, to, channel, event) {
-            // Record the packet under the event that sent it. No process handles the packet, so it has no event of its
-            // own.
+            // No process handles this packet, so there is no simulation event for its arrival. Record the packet as
+            // part of the event that sent it.
             let sent_by = self.kernel.scheduler.cause;
             let last = EventId(self.kernel.events.saturating_sub(1));
             if let Some(moments) = &mut self.moments {

@@ -53,13 +53,13 @@ pub enum EventKind {
     Pushed = 10,
     /// A connection that a peer had opened was closed.
     PeerGone = 11,
-    /// A machine handled a TCP control packet, such as a SYN, without its process.
+    /// A machine's TCP stack handled a control packet, such as a SYN. The machine's process does not see the packet.
     Handshake = 12,
     /// A fault was injected. The kind of fault is hashed after the event's header.
     Fault = 13,
 }
 
-/// Hashes an event's header: its kind, node and time, and a `detail` whose meaning depends on the kind.
+/// Hashes an event's header: its kind, node and time, and a value `detail` whose meaning depends on the kind of event.
 #[inline]
 pub fn event(hash: &mut RunningHash, kind: EventKind, node: NodeId, at: Time, detail: u32) {
     if hash.is_mute() {
@@ -318,7 +318,8 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                 }
                 fetched.records.iter().for_each(|batch| record_batch(hash, batch));
             }
-            // Partial batches in a fetch response are rare: they occur only for a consumer that lags far behind.
+            // Hash the partial batch of a fetch response only if there is one. Partial batches are rare: they occur
+            // only for a consumer that lags far behind.
             if fetch.cut_off > 0 {
                 hash.put(fetch.cut_off);
             }
@@ -515,8 +516,8 @@ fn option(hash: &mut RunningHash, value: Option<i64>) {
 
 /// Hashes a node id together with a 128-bit id, such as the node's directory id or incarnation id.
 fn with_id(hash: &mut RunningHash, node: BrokerId, id: u128) {
-    // Keep this a single call. The hash depends on how its input is divided into blocks, and `put_all` puts all its
-    // words in one block.
+    // Do not split this `put_all` call into two calls. The hash depends on how its input is divided into blocks, and
+    // `put_all` puts all its words in one block.
     hash.put_all([node.0 as u64, id as u64, (id >> 64) as u64]);
 }
 

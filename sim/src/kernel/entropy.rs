@@ -24,7 +24,7 @@ use rand_core::SeedableRng;
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Domain {
-    /// A message's latency above the minimum.
+    /// The random jitter that is added to a message's minimum latency.
     Latency = 1,
     /// The order of simultaneous events.
     Tie = 2,
@@ -32,7 +32,7 @@ pub enum Domain {
     Node = 3,
     /// Which unflushed writes survive a power failure.
     PowerLoss = 4,
-    /// When a process's periodic task, such as a heartbeat, first runs after the scenario starts.
+    /// The time at which a process's periodic task, such as a heartbeat, first runs after the scenario starts.
     Phase = 5,
 }
 
@@ -55,7 +55,8 @@ struct Line {
 const WORDS: usize = 16;
 /// The cache of ChaCha8 blocks has 2^8 entries, which a few hundred network links can share with few collisions.
 const LINE_INDEX_BITS: u32 = 8;
-/// The messages that a link sends within 2^13 = 8192 µs derive their random values from one ChaCha8 word.
+/// All messages that are sent on a link within one interval of 2^13 = 8192 µs derive their random values from the same
+/// ChaCha8 output word.
 const WORD_BITS: u32 = 13;
 
 impl Clone for Entropy {
@@ -131,8 +132,8 @@ impl Entropy {
         self.ordinal(Domain::Node, purpose as u8, node, life, ordinal)
     }
 
-    /// Returns the `ordinal`-th random value for deciding which writes survive a power failure. `life` is the
-    /// incarnation number of the process that the failure ended.
+    /// Returns one of the random values that decide which writes survive a power failure. `ordinal` is the index of the
+    /// value, and `life` is the incarnation number of the process that was running when the power failed.
     pub fn of_power_loss(&self, node: NodeId, life: u32, ordinal: u32) -> u64 {
         self.ordinal(Domain::PowerLoss, 0, node, life, ordinal)
     }

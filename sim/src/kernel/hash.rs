@@ -54,7 +54,7 @@ impl RunningHash {
             self.finish_block();
         }
         let place = &mut self.buffer[self.filled..self.filled + 8 * N];
-        // Fixed-size chunks let each word compile to one store instead of a call.
+        // With fixed-size chunks, copying a word compiles to one store instruction instead of a function call.
         for (bytes, word) in place.as_chunks_mut().0.iter_mut().zip(words) {
             *bytes = word.to_le_bytes();
         }

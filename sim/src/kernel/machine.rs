@@ -35,7 +35,7 @@ pub struct Machine {
     /// The time at which the process is woken: its requested deadline, but not before it has finished handling its last
     /// input.
     pub due: Option<Time>,
-    /// The event in which the process set its wake-up deadline.
+    /// The id of the simulation event during which the process set its wake-up deadline.
     pub deadline_cause: EventId,
     /// Set while the process is in a busy loop: it wakes up repeatedly and changes nothing.
     pub spin: Option<Spin>,
@@ -103,8 +103,8 @@ impl Machine {
         self.due.map(|due| due.max(self.busy_until))
     }
 
-    /// Stores the time at which the process wants to be woken. The wake-up is not due before the CPU is free
-    /// (`busy_until`). Wake-ups and inbox entries are handled in time order, so neither starves the other.
+    /// Stores the time at which the process wants to be woken. If the CPU is still busy at that time (`busy_until`),
+    /// the wake-up is postponed. Wake-ups and inbox entries are handled in time order, so neither starves the other.
     #[inline]
     pub fn set_deadline(&mut self, deadline: Option<Time>, woken: bool, cause: EventId) {
         if woken || deadline != self.deadline {
@@ -132,8 +132,8 @@ impl Machine {
 }
 
 impl Spin {
-    /// Returns the end time of the busy-loop iteration that is running at `now`, or `now` if an iteration ends exactly
-    /// then.
+    /// Returns the time at which the current iteration of a process's busy loop ends. That is `now` if an iteration
+    /// ends exactly at `now`.
     pub fn end_of_turn(self, now: Time) -> Time {
         self.since + Micros(now.since(self.since).0.div_ceil(self.cost.0) * self.cost.0)
     }

@@ -46,7 +46,8 @@ use probe::{Chore, Probe};
 use queue::{Key, Queue, Turns};
 use std::sync::Arc;
 
-/// The state of a simulation, except for the memory of its processes, its checkers and its event recorder.
+/// The state of the simulation kernel. It excludes the memory of the simulated processes, the property checkers and the
+/// event recorder.
 #[derive(Clone)]
 pub(crate) struct Kernel {
     pub scheduler: Scheduler,
@@ -63,8 +64,8 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// The number of records delivered to consumers.
     pub delivered_records: u64,
-    /// Counts of changes to the cluster state. Callers use them to avoid evaluating a condition again when nothing that
-    /// it reads has changed.
+    /// Counts of changes to the cluster state. A caller that waits for a condition uses the counts to skip evaluating
+    /// the condition while the state that it depends on is unchanged.
     pub changes: Changes,
     /// The profiler to which the kernel reports its current activity, if profiling is on.
     pub probe: Option<Arc<Probe>>,
@@ -92,7 +93,7 @@ pub(crate) struct Scratch {
     pub deliveries: Vec<(NodeId, Delivery)>,
     pub lives: Vec<(NodeId, LifeEvent)>,
     pub spun: Option<(NodeId, u64)>,
-    /// The process that ended in this event, in its final state.
+    /// The final state of the process that ended during the current event, if any.
     pub ended: Option<(NodeId, Arc<Process>)>,
     /// The KRaft controller that handled an input in this event, if any.
     pub controller: Option<NodeId>,
@@ -131,7 +132,7 @@ pub struct Scheduler {
     pub entropy: Entropy,
     /// Whether network jitter is disabled, which is the case for seed 0.
     pub calm: bool,
-    /// The event that is being handled. It is stored as the cause of everything that is scheduled meanwhile.
+    /// The event that is being handled. Everything that is scheduled during this event records it as its cause.
     pub cause: EventId,
     /// Whether simultaneous events are ordered at random.
     draw_ties: bool,

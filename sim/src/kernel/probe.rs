@@ -50,7 +50,7 @@ struct Counts {
 /// One activity in the profile, such as a broker handling one type of request, with its event and sample counts.
 #[derive(Clone, Debug)]
 pub struct Activity {
-    /// What performed the activity: a kind of node, or the simulator (Trial) itself.
+    /// The part of the simulation that performed the profiled activity: a kind of node, or the simulator itself.
     pub who: &'static str,
     /// The label of the profiled activity: the simulator's own task, or the kind of input that a node handled.
     pub what: String,

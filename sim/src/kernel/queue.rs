@@ -156,8 +156,8 @@ impl<T> Queue<T> {
 #[derive(Clone, Default)]
 pub struct Turns {
     keys: Vec<Key>,
-    /// A tournament tree with its root at index 1 and leaves at `width + node`. An inner entry holds the node with the
-    /// earlier key of its two children.
+    /// A tournament tree in an array. The root is at index 1, and each node's leaf is at index `width + node`. An inner
+    /// entry holds the winner of its two children, which is the simulated node with the earlier key.
     winners: Vec<u16>,
     width: usize,
 }

@@ -374,8 +374,8 @@ impl World {
         let kernel = &mut self.kernel;
         let id = EventId(kernel.events);
         kernel.events += 1;
-        // Clear the previous event's client results, such as acknowledged records. They were kept until now because
-        // scenario conditions read them between events.
+        // Clear the results that clients reported in the previous event, such as acknowledged records. The results are
+        // kept until the next event starts, because a scenario's conditions read them between events.
         kernel.scratch.deliveries.clear();
         kernel.scheduler.cause = id;
         kernel.cause = cause;
@@ -464,8 +464,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Fast-forwards a node that is in a busy loop which changes nothing: its iterations are skipped up to the next
-    /// event on another node.
+    /// Fast-forwards a node whose process is in a busy loop that changes nothing. The simulator skips the loop's
+    /// iterations until the next event on another node.
     fn spin(&mut self, node: NodeId, cost: Micros) {
         let index = usize::from(node.0);
         let Kernel { scheduler, machines, .. } = &mut self.kernel;

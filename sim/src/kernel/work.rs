@@ -50,9 +50,9 @@ pub enum Work {
     Greet(ConnectionId),
     /// A connection attempt of the process failed.
     ConnectFailed(ConnectionId),
-    /// A connection of the process was lost, or the process closed it with requests in flight. The process is notified
-    /// of each failed request, and then of the disconnect. This entry stays first in the process's inbox until all of
-    /// these notifications are delivered.
+    /// A connection of the process was lost, or the process closed the connection with requests in flight. The process
+    /// is notified of each failed request, and then of the disconnect. This entry stays at the front of the process's
+    /// inbox until all of these notifications are delivered.
     Lost(ConnectionId),
     /// A connection that a peer had opened was closed.
     PeerGone(ConnectionId),

@@ -6,9 +6,10 @@
 //!   acceptor end    NotYet  --SYN accepted--> Open --FIN handled, closed, process ended--> Gone
 //! ```
 //!
-//! The opener is the node that connects, and the acceptor the node that it connects to. The opener's end changes when
-//! its *process* is notified, not when a packet reaches its machine. In between, the process keeps sending as if the
-//! connection were open. `broken` is what the machine already knows.
+//! The opener is the node that connects, and the acceptor is the node that accepts the connection. The state of the
+//! opener's end changes when the opener's *process* is notified, not when a packet reaches its machine. Until it is
+//! notified, the process keeps sending as if the connection were open. The field `broken` says whether the machine
+//! already knows that the connection has ended.
 
 use crate::net::Packet;
 use crate::world::facts::{EventId, MessageRuleId};
@@ -204,7 +205,8 @@ impl Connections {
             let slot = (id.0 & ((1 << SLOT_BITS) - 1)) as u16;
             let entry = &mut self.slots[usize::from(slot)];
             entry.connection = None;
-            // A table entry whose use count would overflow is never reused, so that connection ids stay unique.
+            // If the reuse counter of an entry in the connection table would overflow, the entry is never used again.
+            // This keeps connection ids unique.
             if let Some(uses) = entry.uses.checked_add(1) {
                 entry.uses = uses;
                 self.free.push(slot);

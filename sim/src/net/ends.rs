@@ -13,9 +13,9 @@ use kafka::time::Time;
 /// The outcome of a packet that reached a machine.
 #[derive(Debug)]
 pub enum Arrival {
-    /// The packet is passed to this node's process, as this inbox entry.
+    /// The packet is for the process on this node. The `Work` is the entry to add to the process's inbox.
     For(NodeId, Work),
-    /// The machine handled the packet without its process.
+    /// The machine's TCP stack handled the packet, so the process does not see it.
     Taken,
     /// The packet waits for an earlier request to complete, or for the machine to have power.
     Waits,
@@ -78,8 +78,8 @@ impl Network {
         channels.iter().find(|(peer, name, _)| *peer == to && *name == channel).map(|(_, _, id)| *id)
     }
 
-    /// Registers an outgoing request on a node's connection. Returns the connection, and `true` unless the sender's
-    /// machine already knows that the connection is broken. Returns `None` if there is no open connection.
+    /// Registers an outgoing request on a node's connection. Returns the connection and a flag, which is false if the
+    /// sender's machine already knows that the connection is broken. Returns `None` if there is no open connection.
     #[inline]
     pub(crate) fn call(
         &mut self,
@@ -240,13 +240,15 @@ impl Network {
         !self.connections.ids(between).is_empty()
     }
 
-    /// Loses a message by breaking its connection: TCP retransmits lost packets, so data is lost only with the
-    /// connection. Packets sent earlier still arrive, and then both ends see the close.
+    /// Simulates the loss of a message by breaking its connection. TCP retransmits lost packets, so a message can be
+    /// lost only together with its connection. Packets that were sent earlier still arrive, and then both ends see the
+    /// connection close.
     pub(super) fn lose(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
         let Some(connection) = self.connections.get(id).filter(|connection| !connection.broken) else {
             return; // The connection is already broken.
         };
-        // Drop the responses that an injected fault holds, so that they do not delay the close for the client.
+        // Drop the responses that an injected fault is holding back. The close would otherwise queue after them and
+        // reach the client late.
         connection.lane(Direction::Backward).backlog.retain(|parked| parked.held_by.is_none());
         for direction in [Direction::Forward, Direction::Backward] {
             self.transmit(scheduler, id, direction, Packet::Close, at, Verdict::Send);

@@ -28,8 +28,8 @@ pub struct Links {
     shapes: Arc<Vec<Shape>>,
     /// The send queue of each link. Empty while no link has a bandwidth limit.
     queues: Vec<Queue>,
-    /// The links on which no packet has been sent since they were given to `watch`, as (watch number, sender,
-    /// receiver). Used to report injected network faults that had no effect.
+    /// The monitored links on which no packet has been sent yet, as (number passed to `watch`, sender, receiver). Used
+    /// to report injected network faults that had no effect.
     watched: Vec<(u32, NodeId, NodeId)>,
 }
 
@@ -38,8 +38,8 @@ pub struct Links {
 struct Queue {
     /// The time at which all queued bytes have been sent.
     free_at: Time,
-    /// The connection that queued the latest messages on this link, and the time at which the first of those
-    /// consecutive messages starts to be transmitted.
+    /// The connection that most recently queued a message on this link. The time is when the link starts to transmit
+    /// that connection's latest uninterrupted run of messages.
     last: Option<(ConnectionId, Time)>,
 }
 
@@ -125,7 +125,8 @@ impl Links {
         self.watched.extend(links.iter().map(|(from, to)| (number, *from, *to)));
     }
 
-    /// Returns whether no packet has been sent on the links that were given to `watch` with this number.
+    /// Returns whether no packet has been sent on a set of monitored links. The set is identified by the number that
+    /// was passed to `watch`.
     pub fn is_silent(&self, number: u32) -> bool {
         self.watched.iter().any(|(watch, ..)| *watch == number)
     }

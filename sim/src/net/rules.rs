@@ -16,8 +16,8 @@ use kafka::time::Micros;
 pub struct MessageRules {
     rules: Vec<Rule>,
     next: u32,
-    /// The dedicated KRaft controllers. An injected message fault applies to fetches of the metadata log only if it
-    /// names one of these nodes.
+    /// The dedicated KRaft controllers. A fault that holds, delays or drops messages affects fetches of the metadata
+    /// log only if the fault explicitly names one of these nodes.
     pub(crate) controllers: Vec<NodeId>,
 }
 

@@ -4,10 +4,11 @@
 //!    if an update is due while every known broker is in its reconnect back-off (KIP-899).
 //! 2. From 4.0 on it also does so if an update has not succeeded for `metadata.recovery.rebootstrap.trigger.ms`, and
 //!    closes its connections first (KIP-1102).
-//! 3. Kafka does not use a bootstrap connection once it knows the brokers. So a producer requests metadata from a
-//!    broker that it writes to, even if that broker is frozen and the bootstrap broker is not. Here a broker has one
-//!    connection. A producer ignores a bootstrap connection as long as it has another, or until it sends a request on
-//!    it.
+//! 3. Kafka's client does not use a bootstrap connection once it knows the brokers. A producer therefore requests
+//!    metadata from a broker that it writes to, even if that broker is frozen and the bootstrap broker is not. In the
+//!    simulator, bootstrapping and data share one connection per broker. The simulated producer ignores a bootstrap
+//!    connection while it has a connection to another broker. Once the producer sends a request on the bootstrap
+//!    connection, that connection counts as an ordinary one.
 
 use super::{Loss, NetworkClient};
 use crate::client::connections::Connection;
@@ -21,7 +22,7 @@ use crate::time::{Micros, Time};
 pub(super) struct Bootstrap {
     /// `metadata.recovery.rebootstrap.trigger.ms`, if the client rebootstraps and its release has the setting.
     trigger: Option<Micros>,
-    /// When the client rebootstraps unless the pending metadata update succeeds first.
+    /// The time at which the client rebootstraps, unless the pending metadata update succeeds first.
     pub(super) triggers_at: Time,
     /// The brokers whose connection the client has used only to bootstrap. `None` if this client treats bootstrap
     /// connections like any other connection.
@@ -32,10 +33,11 @@ impl Bootstrap {
     pub(super) const UNUSED: Bootstrap =
         Bootstrap { trigger: None, triggers_at: Time::NEVER, connections: None };
 
-    /// Starts the rebootstrap timer for a metadata update that is due, unless the timer is running.
+    /// Starts the rebootstrap timer, unless it is already running. Called when a metadata update is due.
     pub(super) fn start_timer(&mut self, now: Time) {
         if let Some(trigger) = self.trigger.filter(|_| self.triggers_at == Time::NEVER) {
-            // Kafka compares whole milliseconds, and the elapsed time must be greater than the setting.
+            // Add 1 ms, because Kafka compares whole milliseconds and rebootstraps only when the elapsed time is
+            // greater than `metadata.recovery.rebootstrap.trigger.ms`.
             self.triggers_at = now + trigger + Micros::from_millis(1);
         }
     }
@@ -57,7 +59,8 @@ impl NetworkClient {
         self.bootstrap.connections = Some(Vec::new());
     }
 
-    /// Records whether a connection that is opened or used now is a bootstrap connection.
+    /// Called when a connection is opened or used. Marks it as a bootstrap connection if the client does not know the
+    /// cluster's brokers yet, and as an ordinary connection otherwise.
     #[inline]
     pub(super) fn classify_connection(&mut self, index: usize) {
         let route = self.connections[index].route;
@@ -67,8 +70,8 @@ impl NetworkClient {
         }
     }
 
-    /// Whether the client has a non-bootstrap connection that is usable or being opened, and therefore ignores its
-    /// bootstrap connections.
+    /// Whether the client ignores its bootstrap connections. It does so while another connection to a known broker is
+    /// usable or being opened.
     pub(super) fn ignores_bootstrap_connections(&self) -> bool {
         let is_preferred = |connection: &Connection| {
             let is_preparing = connection.is_connecting() || connection.checks_versions();
@@ -98,7 +101,8 @@ impl NetworkClient {
         }
         self.bootstrap.triggers_at = Time::NEVER;
         if self.metadata.due_at() == Time::NEVER {
-            // The client has stopped using its topics, and no longer needs the metadata update.
+            // The client no longer tracks any topic, so the metadata update is not needed any more and no rebootstrap
+            // follows.
             return;
         }
         for index in 0..self.connections.len() {

@@ -1,8 +1,9 @@
 //! When a client sends a Metadata request, and to which broker (`DefaultMetadataUpdater`, `leastLoadedNode`).
 //!
-//! The client chooses the least loaded broker: a connected one with the fewest in-flight requests, else one that it is
-//! connecting to, else the one that it has not tried for the longest time. Up to 2.2 it prefers a new connection to a
-//! busy one (rule `least-loaded`).
+//! The client chooses the least loaded broker. Its first choice is the connected broker with the fewest in-flight
+//! requests. Its second choice is a broker that it is already connecting to. Its last choice is the broker that it has
+//! not tried for the longest time. Up to 2.2, the client prefers a new connection to a busy one (the release-dependent
+//! rule `least-loaded`).
 
 use super::{MetadataCall, NetworkClient};
 use crate::client::connections::{Connection, ConnectionState, Route};

@@ -197,7 +197,7 @@ mod tests {
     use kafka::messages::{Request, Response};
     use kafka::time::Micros;
 
-    /// Adds a test message to a list, followed by one copy for each given change, with that change applied.
+    /// Adds a test message to a list. Then, for each given change, adds a copy of the message with that change applied.
     macro_rules! vary {
         ($all:ident, $message:expr, $(|$it:ident| $change:expr),* $(,)?) => {
             let message = $message;
