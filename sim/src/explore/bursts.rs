@@ -28,8 +28,8 @@ const MOST_ROUNDS: u64 = 4;
 /// write.
 const ACTS: u32 = 4;
 
-/// The maximum number of actions in a burst of faults. Each burst reserves this many action numbers, so that every
-/// action has its own random values.
+/// The maximum number of actions in a burst of faults. Random values are looked up by action number. Each burst
+/// reserves this many numbers, so that no two actions share random values.
 const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
 /// The point from which the start time of an action in a burst of faults is measured.
@@ -45,14 +45,14 @@ enum Anchor {
 struct BurstState {
     /// The point from which the start time of the next action is measured.
     anchor: Anchor,
-    /// The delay of the burst's next action, measured from the reference time or event (`anchor`).
+    /// The time from the burst's `anchor` (a fixed time or an event) until the burst's next action.
     offset: Micros,
     /// The lowest leader epoch that the partition can have once all faults generated so far have taken effect.
     epoch: i32,
     /// The lowest controller epoch that the cluster can have once all faults generated so far have taken effect.
     controller_epoch: i32,
-    /// The faults that are still active. Each entry has the number of rounds that the fault still lasts, the delay
-    /// before it is undone, and the steps that undo it.
+    /// The faults that are still active. Each entry has three parts: how many more rounds the fault lasts, the delay
+    /// before the fault is undone, and the steps that undo the fault.
     held: Vec<(u64, Micros, Vec<Step>)>,
     /// The last fault kind used to delay messages, and the last one used to change the leader.
     last: BTreeMap<&'static str, FaultKind>,
@@ -114,8 +114,8 @@ impl Bursts<'_> {
         burst.planned
     }
 
-    /// Adds the steps that undo the faults of a burst, one fault after the other. Only faults whose duration has
-    /// elapsed are undone, unless `all` is set.
+    /// Adds the steps that undo the active faults of a burst, one fault after the other. Unless `all` is set, a fault
+    /// is undone only if it has lasted for its intended number of rounds.
     fn undo_faults(&self, burst: &mut BurstState, all: bool) {
         for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
             if rounds == 0 || all {
@@ -127,8 +127,8 @@ impl Bursts<'_> {
         }
     }
 
-    /// Adds a fault of the given [`Family`] (such as message delays or leader changes) to the burst of faults. Does
-    /// nothing if the run has no fault kind of that family enabled.
+    /// Adds a fault from the given [`Family`] (such as message delays or leader changes) to a sequence of related
+    /// faults (a burst). Does nothing if no fault kind of that family is enabled for the run.
     fn fault(
         &self,
         burst: &mut BurstState,
@@ -223,8 +223,9 @@ impl Bursts<'_> {
         Step::Produce(step)
     }
 
-    /// Adds steps to a burst of faults, timed relative to the burst's reference time or event ([`Anchor`]). Returns
-    /// false if `steps` is empty, or if the period of fault injection has no time left for them.
+    /// Adds steps to a sequence of related faults (a burst). The times of the steps are relative to the burst's
+    /// [`Anchor`], which is a fixed time or an event. Returns false if `steps` is empty, or if the steps would not fit
+    /// into the period of fault injection.
     fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
         let anchored = self.anchored(&burst.anchor, burst.offset, steps);
         let any = !anchored.is_empty();
@@ -236,8 +237,8 @@ impl Bursts<'_> {
         &self.shape.partitions[self.focus]
     }
 
-    /// Chooses the time or event at which a burst of faults starts. Also returns the partition's leader epoch at that
-    /// point, assuming that no other fault has changed the epoch.
+    /// Chooses the time or event at which a sequence of related faults (a burst) starts. Also returns the leader epoch
+    /// that the partition has at that point, assuming that no other fault has changed the epoch.
     fn anchor(&self, draw: Draw, number: u32) -> (Anchor, i32) {
         let (partition, replicas) = self.focus();
         let of = Partition(*partition);
@@ -282,8 +283,8 @@ impl Bursts<'_> {
         Micros(millis * 1000)
     }
 
-    /// Schedules steps relative to a fixed time or an event (`anchor`). Steps that start a fault wait for the event
-    /// only until the period of fault injection ends.
+    /// Schedules steps relative to `anchor`, which is a fixed time or an event. If the event has not occurred in time
+    /// to start the fault within the period of fault injection, the steps do not run.
     fn anchored(&self, anchor: &Anchor, offset: Micros, steps: Vec<Planned>) -> Vec<Planned> {
         let condition = match anchor {
             Anchor::Moment(moment) => {
@@ -329,7 +330,7 @@ pub fn ends(step: &Step) -> bool {
     }
 }
 
-/// Returns whether a step undoes the fault that it belongs to. Do not call this for the step that starts the fault.
+/// Returns whether one of the steps of a fault ends that fault. Do not call this for the step that starts the fault.
 fn undoes_fault(step: &Step) -> bool {
     match step {
         Step::When(_) => false,

@@ -1,5 +1,6 @@
-//! The coverage of a search with random scenarios: what occurred in its runs, and what never did. It counts the events
-//! that nodes report (notes), release-dependent behaviours (rules), fault kinds and partition state transitions.
+//! The coverage of a series of random test runs: what occurred in the runs, and what never did. Four things are
+//! counted: the events that nodes report (`Note`), release-dependent behaviours (rules), fault kinds, and partition
+//! state transitions.
 
 use super::profile::FaultKind;
 use super::trial::Question;
@@ -122,12 +123,12 @@ impl Coverage {
         add(&mut self.moves, &other.moves);
     }
 
-    /// Returns the names of the notes (events that nodes report) that occurred in no trial.
+    /// Returns the kinds of events that nodes can report (`Note`), but that no node reported in any of the test runs.
     pub fn silent(&self) -> Vec<&'static str> {
         note_names().filter(|name| !self.notes.contains_key(name)).collect()
     }
 
-    /// Returns the fault kinds that the search allows but no trial injected.
+    /// Returns the fault kinds that were enabled but were not injected in any test run.
     pub fn spared(&self, question: &Question) -> Vec<&'static str> {
         let kinds = question.kinds().into_iter().filter(|kind| !self.faults.contains_key(kind));
         kinds.map(FaultKind::name).collect()

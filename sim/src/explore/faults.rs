@@ -201,7 +201,7 @@ impl Drawing<'_> {
             self.draw.shuffled(place + 2, &all)
         };
         let (mut one, mut other) = (order[0], order[1]);
-        // Make the broker that most faults target one of the two chosen brokers.
+        // One of the two chosen brokers must be the broker on which this run concentrates its faults.
         if let Some(victim) = self.about.victim.filter(|victim| ![one, other].contains(victim)) {
             *(if self.draw.one_in(23, 2) { &mut one } else { &mut other }) = victim;
         }
@@ -214,8 +214,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Adds a step that waits until one of the given brokers has stopped, waits for the duration `after`, and then
-    /// restarts all stopped brokers.
+    /// Adds a step that does three things in order: it waits until one of the given brokers has stopped, it waits for
+    /// the duration `after`, and it restarts all stopped brokers.
     fn restart_once_down(&mut self, these: &[u32], after: Micros) {
         let gone = |id: &u32| Condition::Not(Box::new(Condition::Alive(node(*id))));
         let condition = Condition::Any(these.iter().map(gone).collect());
@@ -583,8 +583,8 @@ impl Drawing<'_> {
             target.retain(|id| *id != leaves);
         }
         let late = self.draw.one_in(18, 2);
-        // Sometimes reassign the partition back to its original replicas later. If the StopReplica request is held
-        // back, the second reassignment usually starts after that request has timed out.
+        // Sometimes reassign the partition back to its original replicas later. If the StopReplica request of the first
+        // reassignment is delayed, the second reassignment usually starts after that request has timed out.
         let mut back = self.draw.one_in(14, 2).then(|| self.lasts(15) + Micros(20_000));
         if let Some(request) = self.shape.request.filter(|_| late && self.draw.in_ten(23, 8)) {
             back = Some(request + Micros(self.draw.between(16, 100, 2_000) * 1000));

@@ -152,14 +152,15 @@ pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     format!("{}{}", failure.line, fails.unwrap_or_default())
 }
 
-/// Returns the steps that a failing trial executed, as a scenario. Its title and description (`about`) say where it
-/// came from and how it fails.
+/// Returns a scenario with the steps that a failing random test run executed. The scenario's title and description
+/// (`about`) say how the run was generated and how it fails.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;
     scenario.title = format!("Found: {} in {}", outcome.fails_by.join(", "), line.era);
     scenario.about = vec![replay_line(outcome, failure)];
-    // Describe the first violation of a property that the search looks for. Other violations may be earlier.
+    // Describe the first violation of a property that the user asked to check. Other properties may have been violated
+    // earlier.
     let mut violations = failure.violations.iter();
     if let Some(first) = violations.find(|violation| outcome.fails_by.contains(&violation.property)) {
         let moment = format!("At {} ms, event {}: {}.", first.at.millis(), first.event.0, first.property);

@@ -58,8 +58,8 @@ const BUSY: usize = 10;
 /// or topic.
 const SAMPLED_PLANS: u64 = 32;
 
-/// The consumer settings that the scenario generator always keeps, even when it removes other generated settings that
-/// conflict with the user's. They define the consumer's purpose in the scenario.
+/// The scenario generator removes generated settings that conflict with the user's settings, but it never removes these
+/// consumer settings. They define what the consumer does in the scenario.
 const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
     "group.id",
     "group.instance.id",
@@ -75,8 +75,8 @@ const WAITS: [(ConfigKind, &[&str]); 2] = [
     (ConfigKind::Consumer, &["request.timeout.ms", "metadata.max.age.ms"]),
 ];
 
-/// The longest client timeout that the scenario generator chooses, in milliseconds. Every generated scenario ends with
-/// enough recovery time for this timeout.
+/// The longest client timeout that the scenario generator chooses, in milliseconds. The recovery period at the end of
+/// every generated scenario is long enough for this timeout to expire.
 const DRAWN_WAIT: u64 = 25_000;
 
 /// The upper limit for the wait that is appended to a generated scenario so that long client timeouts can expire. The
@@ -117,7 +117,8 @@ impl Own {
         Ok(own)
     }
 
-    /// Returns the user's cluster, completed with the parts of the generated cluster that a random fault plan needs.
+    /// Returns the cluster from the user's scenario file. Anything that a generated scenario needs and the file lacks
+    /// is taken from the randomly generated cluster.
     fn with(&self, drawn: Cluster, shape: &mut Shape, draws: &Draws, era: &Era) -> Cluster {
         let mut own = self.cluster.clone();
         shape.brokers = own.brokers.0.0.len() as u32;
@@ -248,7 +249,7 @@ impl BaseCluster {
         can(&self.set)
     }
 
-    /// Returns notes for the user about settings that make the search unlikely to find failures.
+    /// Returns warnings for the user about settings with which the random test runs are unlikely to find failures.
     pub fn notes(&self, era: &Era, profile: Profile) -> Vec<String> {
         if self.is_drawn() {
             return Vec::new();
@@ -279,8 +280,8 @@ impl BaseCluster {
             return cluster(draws, era, profile);
         }
         let mut left = self.clone();
-        // Drop the user's settings that apply to clients, brokers or topics which this generated scenario does not
-        // have.
+        // A setting from the user may apply to a client, broker or topic that this generated scenario does not have.
+        // Drop such settings.
         while !left.set.is_empty() {
             match left.try_build(draws, era, profile) {
                 Ok(built) => return built,
@@ -411,7 +412,8 @@ fn minimum(built: &Cluster, spec: &TopicSpec, era: &Era) -> u32 {
     own.or_else(|| of_all().map(|minimum| minimum as u32)).unwrap_or(1)
 }
 
-/// Adds replicas to generated topics until they satisfy `min.insync.replicas`, so that producers can write.
+/// Adds replicas to generated topics until each has at least `min.insync.replicas` replicas, so that producers can
+/// write.
 fn enough_replicas(built: &mut Cluster, era: &Era, shape: &mut Shape) {
     let wanted: Vec<u32> = built.topics.0.iter().map(|(_, spec)| minimum(built, spec, era)).collect();
     for ((name, spec), wanted) in built.topics.0.iter_mut().zip(wanted) {
@@ -426,7 +428,7 @@ fn enough_replicas(built: &mut Cluster, era: &Era, shape: &mut Shape) {
     }
 }
 
-/// Updates the cluster summary `shape` from the settings of the final cluster.
+/// Updates `shape`, the summary of the cluster that the generator uses, from the settings of the final cluster.
 fn update_shape(built: &Cluster, era: &Era, shape: &mut Shape) {
     let of_brokers = |name: &str| number(&built.settings, ConfigKind::Broker, era, name);
     let time = |name: &str, known: Micros| of_brokers(name).map_or(known, millis);

@@ -64,8 +64,8 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         set(&mut cluster.settings, "group.initial.rebalance.delay.ms", draw.of(7, &[0, 500, 3_000]));
     }
     if draw.one_in(14, 3) {
-        // With a small `offsets.load.buffer.size`, a new coordinator needs several reads to load its log. This imitates
-        // loading a long log with the default buffer size.
+        // With a small `offsets.load.buffer.size`, a new group coordinator needs several reads to load its short log. A
+        // real coordinator with the default buffer size does the same for a long log.
         set(&mut cluster.settings, "offsets.load.buffer.size", 500);
     }
 
@@ -97,7 +97,8 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         set(&mut settings, "heartbeat.interval.ms", session / 3);
         set(&mut settings, "max.poll.interval.ms", draw.of(0, &[8_000, LONGEST_POLL]));
         set(&mut settings, "max.poll.records", draw.of(1, &[1, 5, 500]));
-        // Before 2.0, JoinGroup uses the ordinary request timeout, which must therefore cover a rebalance.
+        // Before Kafka 2.0, JoinGroup uses the ordinary request timeout, so that timeout must be longer than a
+        // rebalance.
         set(&mut settings, "request.timeout.ms", LONGEST_POLL + 5_000);
         set(&mut settings, "metadata.max.age.ms", 10_000);
         if let Some(assignor) = assignor {

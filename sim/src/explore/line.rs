@@ -1,8 +1,9 @@
 //! The replay line, a command line that generates a trial again:
 //! `trial replay era=2.8.0 profile=elections seed=4711 version=0.1.0 plan=0123456789abcdef`.
 //!
-//! One version of Trial generates the same plans on every machine. The line includes the version and the plan hash. A
-//! version that generates a different plan refuses to run it, and points to the file in `found/`, which still runs.
+//! One version of Trial generates the same scenario from a seed on every machine. The line includes the version and the
+//! hash of the scenario (`plan=`). If another version generates a different scenario, it refuses to run the line. It
+//! refers the user to the scenario file in `found/`, which any version can run.
 
 use super::ground::{BaseCluster, Own};
 use super::plan::{self, Drawn, Generation};
@@ -78,7 +79,8 @@ fn unescape_word(word: &str) -> String {
 /// The parsed `KEY=VALUE` arguments of a `trial replay` command line. The version and the scenario hash are optional.
 #[derive(Clone, Debug)]
 pub struct Asked {
-    /// The parameters of the search.
+    /// The parameters from which the test run is generated: the release, the fault profile and the other options of
+    /// `trial explore`.
     pub question: Question,
     /// The seed from which the random fault plan is generated.
     pub seed: u64,
@@ -178,9 +180,9 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 }
 
 impl Asked {
-    /// Returns the search parameters for this `trial replay` line. Periodic timers normally start at random offsets,
-    /// but older versions of Trial used fixed offsets. Fixed offsets are selected if the line's scenario hash (`plan=`)
-    /// shows that it was generated with them.
+    /// Returns the parameters for generating the test run of this `trial replay` line. Periodic timers normally start
+    /// at random offsets, but older versions of Trial used fixed offsets. Fixed offsets are selected if the line's
+    /// scenario hash (`plan=`) matches the scenario that is generated with fixed offsets.
     pub fn question_of_its_time(&self) -> Question {
         Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
@@ -207,8 +209,8 @@ impl Asked {
             Some(wanted) if wanted != drawn => {
                 let own = env!("CARGO_PKG_VERSION");
                 let problem = Problem::new(format!(
-                    "the plan does not match: the `trial replay` line has hash {wanted:016x}, but \
-                         seed {} generates {drawn:016x}",
+                    "the generated scenario does not match: the `trial replay` line has hash \
+                         {wanted:016x}, but seed {} generates {drawn:016x}",
                     self.seed
                 ));
                 Err(match &self.version {
@@ -218,15 +220,15 @@ impl Asked {
                     )),
                     _ => problem.help("check that the whole line was copied, and that this build printed it"),
                 }
-                .help("the scenario file that the search wrote still runs: trial replay found/FILE"))
+                .help("you can still replay the scenario file that `trial explore` wrote: trial replay found/FILE"))
             }
             _ => Ok(()),
         }
     }
 }
 
-/// Returns the property in the `fails=` argument of a `trial replay` line. The run violated that property when the line
-/// was printed.
+/// Returns the property that the `fails=` argument of a `trial replay` line names. This is the property that the
+/// original run violated.
 pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
     let words = words.iter().flat_map(|word| word.split_whitespace());
     words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))

@@ -1,5 +1,5 @@
-//! Generates plans. A plan is a generated scenario. For one version of Trial, the same era, profile and seed always
-//! give the same plan. A plan has these parts:
+//! Generates random scenarios, which this crate calls plans. Within one version of Trial, the same Kafka release (era),
+//! fault profile and seed always give the same plan. A plan has these parts:
 //!
 //! 1. A cluster and its settings, generated ([`super::settings`]) or given by the user ([`super::ground`]).
 //! 2. A fault window of several seconds, with individual faults ([`super::faults`]) and bursts of related faults
@@ -9,8 +9,8 @@
 //! 5. In one plan of three, verbs and client options that the steps above do not use (`extras`).
 //! 6. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
 //!
-//! Steps are sorted by time and separated by `run_for` steps. A generated step may not apply when its time comes, so a
-//! plan is run leniently ([`crate::scenario::run::realise`]).
+//! Steps are sorted by time and separated by `run_for` steps. A generated step may be impossible when its time comes,
+//! so a run of a plan skips such steps ([`crate::scenario::run::realise`]).
 
 use super::budget::Budget;
 use super::bursts::Bursts;
@@ -57,7 +57,7 @@ pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Pro
 pub(super) enum Generation {
     /// The first generator version, with faults of brokers and clients.
     Brokers,
-    /// The generator version that added faults of KRaft controllers.
+    /// The version of the scenario generator that added faults of KRaft controllers.
     Controllers,
     /// The generator version that added early snapshots of the metadata log.
     MetadataLog,
@@ -100,7 +100,7 @@ pub(super) fn draw_as(
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
     let has_controller_faults = has_quorum && generation >= Generation::Controllers;
-    // Do not change the metadata log settings of the user's own cluster.
+    // Do not change the metadata log settings if the cluster comes from the user's scenario file.
     let is_log_touched =
         has_controller_faults && generation >= Generation::MetadataLog && ground.cluster.is_none();
     let window = Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000);
@@ -120,7 +120,7 @@ pub(super) fn draw_as(
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
     let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);
-    // In at least half of the runs, the broker that most faults target is the initial leader of the target partition.
+    // In at least half of the runs, concentrate the faults on the initial leader of the target partition.
     let (_, replicas) = &shape.partitions[focus];
     let victim = if about.one_in(3, 2) { replicas[0] } else { about.of(4, replicas) };
     let (shape_of, kinds_of) = (&shape, kinds.as_slice());
@@ -197,7 +197,8 @@ pub(super) fn draw_as(
     Drawn { scenario, kinds: had, settles_at }
 }
 
-/// Sorts steps by time and inserts `run_for` steps between them. The result lasts at least until the end of `window`.
+/// Sorts the steps by time, and inserts `run_for` steps between them. Running the returned steps takes at least the
+/// duration `window`.
 fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     planned.sort_by_key(|(at, _)| *at);
     let mut steps = Vec::new();

@@ -1,12 +1,12 @@
-//! Profiles: the fault kinds that a random run may have, and their weights. There are few profiles, and none is tuned
-//! to find one particular bug.
+//! Fault profiles. A profile lists the fault kinds that a randomly generated test run may contain, and the weight with
+//! which each is chosen. There are few profiles, and none is tuned to find one particular bug.
 
 use crate::scenario::problem::Problem;
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use std::fmt;
 
-/// A fault profile: a set of fault kinds that concentrates a random search on one area of Kafka.
+/// A fault profile: a set of fault kinds that concentrates randomly generated test runs on one area of Kafka.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum Profile {
     /// Leaders and controllers change: sessions expire, processes are killed or paused, and controller requests and
@@ -395,7 +395,7 @@ mod tests {
                     .any(is_drawn)
             );
         }
-        // Controller faults have their own table.
+        // The faults of KRaft controllers are listed in a separate table, `OF_CONTROLLERS`.
         assert_eq!(Profile::Quorum.controller_kinds().len(), OF_CONTROLLERS.len());
         for profile in Profile::ALL {
             assert_eq!(Profile::parse(profile.name()), Some(profile));

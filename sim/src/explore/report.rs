@@ -1,4 +1,4 @@
-//! The output of a search: one line for each failing trial, and a summary.
+//! The output of `trial explore`: one line for each failing test run, and a summary.
 
 use super::coverage::{Coverage, Standing};
 use super::found::replay_line;
@@ -153,7 +153,8 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
         );
     }
     if summary.excused > 0 {
-        let why = "could not recover by the end: its whole ISR was down, or its topic was being deleted";
+        let why =
+            "could not recover by the end of the run: its whole ISR was down, or its topic was being deleted";
         text += &format!("\nin {} a partition {why}\n", trials(summary.excused));
     }
     text

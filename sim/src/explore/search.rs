@@ -21,7 +21,7 @@ pub struct Kind {
     pub first: u64,
 }
 
-/// A kind of failure: the names of the violated properties, and the causes.
+/// Identifies a kind of failure by the names of the violated properties and by the causes that were found.
 pub type Way = (Vec<&'static str>, Vec<Cause>);
 
 /// The shortest generated scenario among the trials that have one kind of failure. If several are equally short, the
@@ -47,7 +47,7 @@ pub struct Summary {
     pub failing: u64,
     /// The total number of simulation events.
     pub events: u64,
-    /// A hash over the seed and hash of every trial. It is the same on every machine.
+    /// A combined hash of the seeds and event hashes of all test runs. It is the same on every machine.
     pub hash: u64,
     /// Failures per property. A trial that violates several properties counts for each.
     pub properties: BTreeMap<&'static str, Kind>,
@@ -56,8 +56,8 @@ pub struct Summary {
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
     /// The shortest random fault plan of each kind of failure.
     pub shortest: BTreeMap<Way, Shortest>,
-    /// The record losses that the settings allow (such as `acks=1`), by reason: the number of records and the number of
-    /// trials.
+    /// The record losses that the settings allow, grouped by reason (such as `acks=1`). Each entry has the number of
+    /// lost records and the number of test runs that lost them.
     pub declared: BTreeMap<&'static str, (u64, u64)>,
     /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
@@ -72,7 +72,7 @@ pub struct Summary {
     pub transactions: Count,
     /// Failures per cause. A trial with several causes counts for each.
     pub causes: BTreeMap<Cause, Kind>,
-    /// The number of failing trials for which the search for a cause was run.
+    /// The number of failing test runs that were analysed to find the cause.
     pub attributed: u64,
     /// The number of failing trials whose cause is unknown.
     pub unattributed: u64,
@@ -122,8 +122,8 @@ impl Summary {
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
         }
-        // If only some failures of the trial have a known cause, list the trial without causes. This keeps it apart
-        // from trials whose failures are all explained.
+        // A test run may have several failures, and a cause may have been found for only some of them. List such a run
+        // as if no cause had been found, so that it is not grouped with runs whose failures are all explained.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
         let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
         one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);

@@ -145,7 +145,7 @@ fn broker_settings(draw: Draw, brokers: u32) -> (Table<Setting>, Shape) {
     let socket = draw.of(4, &[1_500, 2_000, 5_000, 10_000]);
     set(&mut settings, "replica.socket.timeout.ms", socket);
     set(&mut settings, "controller.socket.timeout.ms", socket);
-    // After this timeout, the controller resends a request on a new connection.
+    // The controller resends a request on a new connection after `request.timeout.ms`.
     let request = draw.weighed(10, &[(None, 2), (Some(1_500), 2), (Some(4_000), 1)]);
     if let Some(request) = request {
         set(&mut settings, "request.timeout.ms", request);
@@ -204,7 +204,7 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
     }
     let mut settings = Table::default();
     // With `min.insync.replicas=1` Kafka guarantees nothing after a power loss, so no power loss is injected in such
-    // runs. Fault profiles that test power loss therefore choose this value less often.
+    // runs. Fault profiles that test power loss therefore choose `min.insync.replicas=1` less often.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
     let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
     if min_isr > 1 {

@@ -68,7 +68,8 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
         last.push(Step::Resume(node.clone()));
     }
     last.push(Step::Resume(Role::Node("consumer-1".to_owned())));
-    // A broker that restarts while its previous znode still exists exits. Restart it again after the session timeout.
+    // A broker exits at startup if the znode of its previous session still exists. So restart the brokers a second
+    // time, after the session timeout.
     for wait in [Some(shape.session.0 + 1_000_000), None] {
         for id in core(draws, shape) {
             last.push(Step::Restart(Role::Node(broker(id))));
@@ -96,8 +97,8 @@ fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
     (0..shape.brokers).filter(|id| Some(*id) != gone).collect()
 }
 
-/// How long a controller waits for the response to a request that was lost on an open connection. This is the default
-/// of the brokers' `request.timeout.ms`, and no random fault plan sets a longer one.
+/// How long a controller waits for a response if its request was lost but the connection stays open. The value is the
+/// default of the brokers' `request.timeout.ms`. No generated scenario sets a longer timeout.
 const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
 
 /// Returns how long the cluster gets to recover: a multiple of its longest timeout, plus a margin. `lost` says whether

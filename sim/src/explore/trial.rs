@@ -35,7 +35,8 @@ use std::collections::BTreeMap;
 /// outcome.
 const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
-/// The parameters of a search: what random fault plans are generated from, and which properties are checked.
+/// The parameters of a series of random test runs (`trial explore`): what the scenarios are generated from, and which
+/// properties are checked.
 #[derive(Clone, Debug)]
 pub struct Question {
     /// The Kafka release, with the rule overrides applied.
@@ -48,8 +49,8 @@ pub struct Question {
     pub properties: Vec<String>,
     /// The user's cluster and settings, if any.
     pub ground: BaseCluster,
-    /// Whether periodic timers start at random offsets that depend on the seed, or at fixed offsets. Fixed offsets are
-    /// needed to reproduce `trial replay` lines that older versions of Trial printed.
+    /// Whether periodic timers start at random offsets that depend on the seed, or at fixed offsets. Older versions of
+    /// Trial used fixed offsets, so those are needed to reproduce the `trial replay` lines of those versions.
     pub phases: Phases,
 }
 
@@ -122,7 +123,7 @@ fn run_with_retry(
     realise(ready, &ready.eras[0], seed, false, last, Some(onlooker))
 }
 
-/// Checks the property names given to a search.
+/// Checks the property names that the user gave to `trial explore`.
 ///
 /// # Errors
 /// If a name is unknown. The error reports the first one.
@@ -149,7 +150,7 @@ impl Outcome {
 }
 
 impl Question {
-    /// Parses the parameters of a search.
+    /// Parses the parameters of a series of random test runs (`trial explore`).
     ///
     /// # Errors
     /// If a release, rule, profile or property is unknown, or the release does not support the profile.
@@ -177,7 +178,8 @@ impl Question {
         })
     }
 
-    /// Returns this search, changed to generate its scenarios from the user's cluster or settings.
+    /// Returns these parameters, changed so that scenarios are generated from the cluster or settings that the user
+    /// gave.
     ///
     /// # Errors
     /// If no valid plan can be generated from that cluster and those settings.
@@ -230,18 +232,18 @@ impl Question {
         line + &line::given(self.ground.cluster.as_ref().map(|own| &*own.file), &self.ground.set)
     }
 
-    /// Runs the trial of a seed.
+    /// Generates and runs the random test for a seed.
     pub fn trial(&self, seed: u64) -> Outcome {
         self.trial_watched(seed, None)
     }
 
-    /// Runs the trial of a seed and, if it fails, searches for the causes.
+    /// Generates and runs the random test for a seed. If the test fails, looks for the causes.
     pub fn attributed_trial(&self, seed: u64) -> Outcome {
         self.explained(seed, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
     }
 
-    /// Like [`Question::attributed_trial`], but skips the search for causes if the behaviour of a later release fixes
-    /// the failure.
+    /// Like [`Question::attributed_trial`], but does not look for the causes of a failure if the run passes with the
+    /// behaviour of a later Kafka release.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
         self.explained(seed, unless_fixed)
     }
@@ -253,15 +255,15 @@ impl Question {
     ) -> Outcome {
         let mut outcome = self.trial(seed);
         if let Some(failure) = &mut outcome.failure {
-            // Search for the cause with all generated steps, not only the executed ones. A rerun with the behaviour of
-            // another Kafka release may need steps that this run skipped.
+            // When looking for the cause, use all generated steps, not only those that this run executed. A rerun with
+            // the behaviour of another Kafka release may need steps that this run skipped.
             let case = Case::of(&self.plan(seed).0.scenario, &self.era, seed);
             failure.attribution = why(&case, &outcome.fails_by, &|result| self.fails_by(result));
         }
         outcome
     }
 
-    /// Runs the trial of a seed with an optional observer, which must not stop the run.
+    /// Generates and runs the random test for a seed, with an optional observer. The observer must not stop the run.
     pub fn trial_watched(&self, seed: u64, mut other: Option<Onlooker<'_>>) -> Outcome {
         let (drawn, ready) = self.plan(seed);
         let moves = RefCell::new(Moves::default());
@@ -309,7 +311,8 @@ impl Question {
         }
     }
 
-    /// Returns the properties that a run violates, limited to those that this search checks.
+    /// Returns the properties that a run violates. If the user has selected properties to check, only those are
+    /// returned.
     pub fn fails_by(&self, result: &RunResult) -> Vec<&'static str> {
         let mut names: Vec<&'static str> = Vec::new();
         for violation in &result.violations {

@@ -1,4 +1,5 @@
-//! Generates the workload: a stream of named records to every partition, and single records close to the faults.
+//! Generates the workload: a stream of records with distinct values to every partition, and single records that are
+//! sent close to the times of the faults.
 
 use super::draw::{Draws, Purpose};
 use super::settings::{CONSUMER, Shape};
@@ -17,7 +18,8 @@ const MOST_RECORDS: u64 = 40;
 /// Returns a `produce` step without values, from producer number `which` to partition number `to`.
 pub fn produce(shape: &Shape, which: usize, to: usize) -> Produce {
     let (partition, _) = &shape.partitions[to];
-    // If the random fault plan has keys, one step in three gets a key, and the producer then chooses the partition.
+    // If the generated scenario uses record keys, one `produce` step in three gets a key. The producer then chooses the
+    // partition.
     let key = (shape.has_keys && (which + to).is_multiple_of(3)).then(|| format!("k{}", which % 4));
     let to = if key.is_some() { TopicPartition::any_of(partition.topic.name()) } else { *partition };
     Produce {

@@ -29,15 +29,15 @@ use std::path::{Path, PathBuf};
 /// The default number of candidate scenarios that the shrinker tries. Running that many takes a few seconds.
 pub const TRIES: u64 = 400;
 
-/// The number of lines from the run's printed story that a failure report includes.
+/// The number of lines from the run's printed event log that a failure report includes.
 const LAST: usize = 30;
 
 /// Defines the methods that all checks share: `shrink`, `found` and `check`. `$remark` returns an optional message to
 /// print when the check passes.
 macro_rules! failing {
     ($remark:expr) => {
-        /// Sets how many candidates the shrinker may try. The default is [`super::aftermath::TRIES`]; 0 turns shrinking
-        /// off.
+        /// Sets how many simplified versions of a failing scenario the shrinker may try. The default is
+        /// [`super::aftermath::TRIES`]; 0 turns shrinking off.
         pub fn shrink(mut self, tries: u64) -> Self {
             self.aftermath.tries = tries;
             self
@@ -125,7 +125,8 @@ impl fmt::Display for Finding {
 pub(super) struct FailedRun {
     /// The start of the report: what was checked and how it failed. May have several lines.
     pub heading: String,
-    /// The cause of the failure, as far as it is known before shrinking. It is appended to the heading's first line.
+    /// The cause of the failure, as far as it is known before shrinking. The report appends this text to the first line
+    /// of `heading`.
     pub why: Option<String>,
     pub fails_by: Vec<String>,
     pub seed: u64,
@@ -224,8 +225,8 @@ impl Aftermath {
     }
 }
 
-/// Returns the last lines of the run's printed story up to the first violation, or an empty string if the scenario
-/// cannot be rerun.
+/// Reruns the scenario, and returns the last lines of its printed event log up to the first violation. Returns an empty
+/// string if the scenario cannot be rerun.
 fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let Ok(ready) = ValidScenario::of(scenario.clone(), "found") else { return String::new() };
     let Some(era) = ready.eras.iter().find(|known| known.release == era.release) else {

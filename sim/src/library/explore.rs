@@ -95,8 +95,8 @@ impl ExploreCheck {
         self
     }
 
-    /// Makes the check fail on known flaws too. A known flaw is a Kafka bug that no release-dependent rule of a later
-    /// release prevents.
+    /// Makes the check also fail if a run hits a known flaw. A known flaw is a Kafka bug that is not fixed by any of
+    /// the simulated behaviour changes of later releases.
     pub fn fail_on_known_flaws(mut self) -> Self {
         self.known_flaws_fail = true;
         self
@@ -157,7 +157,8 @@ impl ExploreCheck {
         Ok(report)
     }
 
-    /// Validates the parameters, and returns the search and its range of seeds.
+    /// Validates the parameters of the check. Returns the parameters for generating its random test runs, and its range
+    /// of seeds.
     fn asked(&self) -> Result<(Question, RangeInclusive<u64>), Problem> {
         let era = self.era.clone().unwrap_or_else(super::newest_era);
         let question = self.question(&era).map_err(|problem| self.aftermath.bad_input(problem))?;
@@ -209,20 +210,17 @@ impl ExploreCheck {
         let failure = outcome.failure.as_ref()?;
         let fails_by: Vec<String> = outcome.fails_by.iter().map(|name| (*name).to_owned()).collect();
         let named: Vec<Failure> = fails_by.iter().filter_map(|name| Failure::named(name).ok()).collect();
-        // Shrinking preserves the most severe failure. If the check selects properties, it preserves the first failure
-        // instead.
+        // The shrunk scenario must keep the most severe failure. If the test has selected specific properties to check,
+        // the shrunk scenario must keep the first failure instead.
         let asked = named.first().filter(|_| !question.properties.is_empty()).cloned();
         let Question { era, profile, .. } = question;
-        let mut heading = format!(
-            "trial {} of profile {profile} in {era} fails by {}",
-            summary.trials,
-            fails_by.join(", ")
-        );
+        let mut heading =
+            format!("trial {} of profile {profile} in {era} fails: {}", summary.trials, fails_by.join(", "));
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
             Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
-            None => "this run holds with the rules of the newest release; `trial why` looks for the cause"
+            None => "this run holds with the behaviour of the newest Kafka release; `trial why` looks for the cause"
                 .to_owned(),
         };
         if let Some(first) = failure.violations.first() {
@@ -247,7 +245,8 @@ impl ExploreCheck {
 /// Returns a line about the trials that fail only because of known Kafka bugs (known flaws), which do not fail the
 /// check.
 fn known_flaws(summary: &Summary) -> Option<String> {
-    let all = summary.causes.iter().map(|(cause, kind)| format!("{cause}, first from seed {}", kind.first));
+    let all =
+        summary.causes.iter().map(|(cause, kind)| format!("{cause}, first seen with seed {}", kind.first));
     let all: Vec<String> = all.collect();
     (summary.failing > 0).then(|| {
         format!(

@@ -46,7 +46,8 @@ use std::path::Path;
 /// A known flaw is a Kafka bug that no rule of a later release prevents. Trials that fail only because of known flaws
 /// are reported in one line and do not fail the check, unless [`ExploreCheck::fail_on_known_flaws`] is set.
 ///
-/// A failure is reported as a replay command, a story and a scenario file. `check()` panics with this report.
+/// The report of a failure has a replay command, the last events of the run, and the path of a scenario file. `check()`
+/// panics with this report.
 ///
 /// ```
 /// let failed = trial::explore("elections")

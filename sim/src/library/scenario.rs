@@ -82,7 +82,7 @@ impl ScenarioCheck {
         self
     }
 
-    /// Sets the seeds with which each release is run.
+    /// Sets the seeds to use. The scenario runs with each seed in each Kafka release.
     pub fn seeds(mut self, seeds: Range<u64>) -> Self {
         self.seeds = Some(seeds);
         self
@@ -160,8 +160,8 @@ impl ScenarioCheck {
         match ready.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
-            // If the test overrides settings or release-dependent rules, the file's expected results do not apply. The
-            // conditions that the scenario's steps wait for must still be met.
+            // If the test overrides settings or release-dependent rules, the expected results in the scenario file do
+            // not apply. Even then, every condition that a step waits for must become true.
             None => report::left_the_file_in_words(result),
         }
     }

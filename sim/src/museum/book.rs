@@ -1,4 +1,5 @@
-//! The results file of the bug catalogue (`museum.json`): the counts of trials, to which later runs add.
+//! The results file of the bug catalogue (`museum.json`). It stores how many random test runs (trials) were made, and
+//! what they found. Each later `trial museum --trials N` adds to these counts.
 //!
 //! The file is written under a temporary name and then renamed, so it is never left half written. A file with another
 //! format version is rejected. Counts made with a different simulator or scenario generator (another fingerprint) are
@@ -76,8 +77,8 @@ pub struct Found {
     pub cause: String,
     /// The number of trials that fail for this cause.
     pub trials: u64,
-    /// Examples of the properties that this cause violates. Each is the most severe violation in the first trial of a
-    /// seed range that failed for this cause.
+    /// Examples of the properties that are violated because of this bug. Each range of seeds can contribute one
+    /// example: the most severe violation in the first of its test runs that failed because of the bug.
     pub properties: Vec<String>,
     /// For each fault profile and each range of seeds, the number of the first trial that failed for this cause.
     pub first: Vec<[Option<u64>; BASES]>,
@@ -98,7 +99,8 @@ pub struct Shrunk {
     pub steps: u64,
 }
 
-/// The search result for a bug that is deliberately planted in the simulated Kafka to test the checkers.
+/// The outcome of the random test runs that look for one planted bug. Such a bug is deliberately added to the simulated
+/// Kafka to test the checkers.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mutation {
@@ -121,7 +123,7 @@ pub struct Mutation {
 pub struct Catch {
     /// The `trial replay` command line that reproduces the trial.
     pub line: String,
-    /// The failures that the trial has only with the planted bug.
+    /// The failures that occur in the test run with the planted bug, but not in the same run without that bug.
     pub fails_by: Vec<String>,
 }
 
@@ -178,8 +180,9 @@ impl ResultsFile {
         self.rungs.iter().filter(move |rung| rung.wing == wing)
     }
 
-    /// Returns the trial counts of a release so that more trials can be added, and whether the counts were stale.
-    /// Missing counts are created, and stale counts are reset.
+    /// Returns the counts of test runs for a Kafka release, so that the caller can add more runs. Missing counts are
+    /// created. Counts from another version of the simulator (stale counts) are reset, and the returned flag says
+    /// whether that happened.
     pub fn continued(
         &mut self,
         wing: Wing,

@@ -2,8 +2,8 @@
 //! behaviour, and the rules of all releases. If any of these changes, the fingerprint changes and earlier counts are
 //! stale.
 //!
-//! Known flaws are not part of the fingerprint. A new known flaw can only explain unattributed trials, and those are
-//! rerun ([`super::work::try_again`]).
+//! The list of known Kafka flaws is not part of the fingerprint. Adding a flaw to that list can only affect failing
+//! runs for which no cause was found, and those runs are repeated ([`super::work::try_again`]).
 
 use super::wing::Wing;
 use super::work::question;
@@ -11,11 +11,12 @@ use kafka::era::Release;
 use kafka::rules::{RuleInfo, Rules};
 use xxhash_rust::xxh3::Xxh3;
 
-/// The number of trials per fault profile whose results are hashed to detect a change of the simulator. One is enough,
-/// because a relevant change already alters the first trial.
+/// To detect a change of the simulator, some test runs are hashed. This is the number of such runs per fault profile.
+/// One is enough, because any relevant change already affects the first run.
 const TRIALS: u64 = 1;
 
-/// Returns the fingerprint of a release: a hash of a few trials of each profile, and of the rules of all releases.
+/// Returns a hash (fingerprint) that changes when the stored results for a Kafka release become outdated. It covers a
+/// few test runs of each fault profile, and the release-dependent rules of all releases.
 pub fn fingerprint(wing: Wing, release: Release) -> String {
     let mut hash = Xxh3::new();
     for profile in wing.profiles() {
@@ -28,7 +29,8 @@ pub fn fingerprint(wing: Wing, release: Release) -> String {
             outcome.fails_by.iter().for_each(|name| hash.update(name.as_bytes()));
         }
     }
-    // A rule with the same value in all Kafka releases cannot change which cause a failure is attributed to.
+    // Leave out rules that have the same value in all Kafka releases. Such a rule does not affect which cause is found
+    // for a failure.
     let differs = |rule: &RuleInfo| rule.values.iter().filter(|value| !value.ranges.is_empty()).count() > 1;
     let asked = Rules::list().into_iter().filter(|rule| differs(rule) && wing.can_ask(rule));
     let rules: Vec<&str> = asked.map(|rule| rule.name).collect();

@@ -33,7 +33,7 @@ pub struct Flaw {
 pub enum FixedBy {
     /// The name of a release-dependent rule, and the value of that rule that fixes the bug.
     Rule(&'static str, &'static str),
-    /// The name of a known flaw that is not fixed in any of the Kafka releases that the bug catalogue tests for it.
+    /// The name of a known Kafka flaw. The flaw exists in every release in which the bug catalogue searches for it.
     Never(&'static str),
 }
 
@@ -94,10 +94,10 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "isr/reelected-leader-stale-offsets",
         Never("reelected-leader"),
-        "A leader must miss a whole leader epoch of another broker: the leader is disconnected from \
-             the controller, whose broker becomes leader and dies before the old leader learns of that. \
-             Generated scenarios would have to disconnect a leader from the controller only, and make \
-             the controller's broker the next leader."
+        "A leader must miss a whole leader epoch. While the leader is disconnected from the \
+             controller, the controller's broker must become leader and then die, before the old leader \
+             learns of the change. Generated scenarios would have to disconnect a leader from the \
+             controller only, and make the controller's broker the next leader."
     ),
     flaw!("isr/reassignment-ignores-old-replicas", Never("leaving-members")),
     flaw!("isr/stale-live-broker-list", Never("live-brokers")),
@@ -108,8 +108,8 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "failover/missed-controller-deletion",
         Never("missed-deletion"),
-        "The controller's znode must be deleted in the milliseconds between the notification of a \
-             new controller and the other brokers setting their watches again, and a leader must fail \
+        "The `/controller` znode must be deleted just after the brokers are notified of a new \
+             controller, in the few milliseconds before they set their watches again. A leader must fail \
              afterwards."
     ),
     flaw!("failover/late-shutdown-request", Rule("broker-epoch", "exact")),
@@ -120,9 +120,10 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "log/stale-clean-shutdown-file",
         Rule("clean-marker", "goes-before-loading"),
-        "A broker must shut down cleanly, fail while it loads its logs at the next start, and have \
-             a corrupt log that is then not checked. Generated scenarios would need a disk that cannot \
-             read one file for a while and then returns it corrupted."
+        "A broker must shut down cleanly, and then fail while it loads its logs at the next start. \
+             It must also have a corrupt log, which is then not checked. Generated scenarios would need \
+             a disk that cannot read one file for a while, and later returns corrupt data for that \
+             file."
     ),
     flaw!(
         "producer/default-idempotence-not-applied",
@@ -142,7 +143,8 @@ pub const FLAWS: &[Flaw] = &[
         "consumer/spin-without-a-coordinator",
         Rule("poll-without-coordinator", "waits"),
         "The consumer busy-loops only while `poll` waits for a heartbeat. A later Kafka release \
-             fixes that wait, which also fixes this bug, so failures are attributed to that later fix."
+             changes that wait, which also prevents this bug. The analysis of a failing run therefore \
+             names that later change as the fix."
     ),
     flaw!(
         "groups/never-rejoins",
@@ -208,7 +210,8 @@ impl Flaw {
         parsed.unwrap_or_else(|problem| panic!("{problem}")).scenario
     }
 
-    /// Returns the number of steps in the bug's scenario, without narration and expectations.
+    /// Returns the number of steps in the scenario that shows the bug. Remarks for the reader and expectations are not
+    /// counted.
     pub fn steps(&self) -> usize {
         let told = |step: &&Step| step.kind() != Kind::Words;
         self.read().steps.iter().filter(told).count()
@@ -266,8 +269,9 @@ impl Flaw {
         self.fix_boundaries()[0]
     }
 
-    /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. A fix may be backported to several
-    /// minor versions, and in the newest of them another bug may mask this one.
+    /// Like [`Flaw::releases`], but prefers a release in which the random test runs found the bug. If the fix was
+    /// backported, several minor versions each have a last release with the bug. In the newest of those releases,
+    /// another bug may hide this bug.
     pub fn seen_in(&self, book: &ResultsFile) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
@@ -279,8 +283,8 @@ impl Flaw {
     fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
-            // Some known flaws are fixed by a new Kafka feature rather than by a release-dependent rule. The newer
-            // releases that the catalogue tests do not have such a flaw.
+            // Some known flaws are fixed by a new Kafka feature rather than by a release-dependent rule. For such a
+            // flaw, find the first tested release in which the feature removes the flaw.
             let ends = |pair: &&[Release]| self.end() == End::In(pair[1]);
             let last = can_run.windows(2).find(ends).map(|pair| (pair[0], Some(pair[1])));
             return vec![last.unwrap_or((can_run[can_run.len() - 1], None))];

@@ -3,9 +3,9 @@
 //!
 //! 1. [`flaws`] lists the bugs. A bug is identified by the rule of a later release that fixes it, or it is a known flaw
 //!    that no rule fixes.
-//! 2. [`work`] numbers the trials of a release. The number determines the profile and the base seed, so progress is a
-//!    single count, and two runs of 500 trials equal one run of 1000. A bug counts as found when a trial is attributed
-//!    to it ([`crate::why::causes`]).
+//! 2. [`work`] numbers the random test runs (trials) of a Kafka release. A trial's number determines its fault profile
+//!    and its seed. A single count therefore records the progress, and running 500 trials twice equals running 1000
+//!    once. A bug counts as found when it is identified as the cause of a failing trial ([`crate::why::causes`]).
 //! 3. [`mod@book`] stores the results in a file, to which later runs add. Counts from another simulator version or plan
 //!    generator are stale ([`mod@fingerprint`]).
 //! 4. [`planted`] searches for bugs planted in Trial's own rules. A checker must find each of them.

@@ -1,7 +1,7 @@
 //! Bugs that are deliberately planted in the simulated Kafka, to test the checkers: the values of the rules `planted`
-//! and `planted-in-quorum` that no release has. Each bug is searched for in the newest release of its bug category. A
-//! planted bug counts as found by the first trial that has a failure which the same trial does not have without the
-//! bug.
+//! and `planted-in-quorum` that no release has. Random test runs look for each bug in the newest Kafka release of its
+//! bug category. A planted bug counts as found when a run has a failure that disappears if the run is repeated without
+//! the bug.
 
 use super::wing::Wing;
 use super::work::{Place, question};

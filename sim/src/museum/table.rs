@@ -15,28 +15,30 @@ use std::collections::BTreeSet;
 pub struct Search {
     /// The index of the fault profile among the profiles of its bug category.
     pub profile: usize,
-    /// The number of trials needed to find the bug in each independent range of seeds, in ascending order. Ranges that
-    /// have not found the bug are `None` and come last.
+    /// For each independent range of seeds, the number of test runs that the range needed to find the bug. Sorted in
+    /// ascending order. Ranges that have not found the bug are `None` and come last.
     pub trials: [Option<u64>; BASES],
     /// Processor time of one trial, in microseconds.
     pub micros: u64,
 }
 
 impl Search {
-    /// Returns the number of trials after which half of the independent seed ranges have found the bug.
+    /// The bug is searched for in several independent ranges of seeds. Returns the number of test runs per range after
+    /// which half of the ranges have found the bug.
     pub fn median(&self) -> Option<u64> {
         self.trials[BASES / 2]
     }
 
-    /// Returns the number of trials after which 90 % of the independent seed ranges have found the bug.
+    /// The bug is searched for in several independent ranges of seeds. Returns the number of test runs per range after
+    /// which 90 % of the ranges have found the bug.
     pub fn most(&self) -> Option<u64> {
         self.trials[(BASES * 9).div_ceil(10) - 1]
     }
 }
 
-/// Returns the fault profile that finds a cause of failure fastest, or `None` if none found it. Profiles are compared
-/// by their median number of trials, then by how many seed ranges found the cause, then by the slowest seed range. The
-/// first profile wins a tie.
+/// Returns the fault profile whose random test runs find a bug fastest, or `None` if no profile found the bug. Each
+/// profile runs several independent ranges of seeds. Profiles are compared by the median number of runs that a range
+/// needed, then by how many ranges found the bug, then by the slowest range. The first profile wins a tie.
 pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
@@ -71,8 +73,8 @@ struct Row<'a> {
     rung: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
     search: Option<Search>,
-    /// The results of the first tested release that does not have the bug: the total number of trials, and the number
-    /// that failed without a known cause.
+    /// The counts for the first tested Kafka release that does not have the bug: the total number of test runs, and the
+    /// number of runs that failed without a known cause.
     quiet: Option<(u64, u64)>,
 }
 
@@ -117,7 +119,8 @@ impl Museum<'_> {
         for row in self.rows() {
             let Some(search) = &row.search else { continue };
             let within = row.rung.map_or(0, |rung| rung.trials / round(rung.wing));
-            // For seed ranges that have not found the bug, only a lower bound on the number of trials needed is known.
+            // If a range of seeds has not found the bug yet, it is only known that the range needs more trials than it
+            // has run.
             let by = search.trials.iter().flatten().count();
             let trials = |first: Option<u64>| first.map_or(format!("> {within}"), |first| first.to_string());
             let half = match search.median() {

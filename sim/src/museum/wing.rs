@@ -104,7 +104,8 @@ impl Wing {
         self.can_ask(rule) && Wing::by(rule.subject) == own
     }
 
-    /// Returns a Kafka release's values of those release-dependent rules that matter for this category of bugs.
+    /// Returns the values that the release-dependent rules have in a Kafka release. Only the rules that matter for this
+    /// category of bugs are included.
     pub(super) fn asked(self, release: Release) -> Vec<(&'static str, &'static str)> {
         let rules = Rules::list().into_iter().zip(Rules::of(release).values());
         rules.filter(|(rule, _)| self.separates_releases_by(rule)).map(|(_, value)| value).collect()
@@ -128,8 +129,8 @@ impl Wing {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
 
-    /// Returns the Kafka release that is tested in place of `release`, because both behave identically for this
-    /// category of bugs. Returns `None` if the category does not cover `release`.
+    /// Of several Kafka releases that behave identically for this category of bugs, only one is tested. Returns the
+    /// tested release that represents `release`, or `None` if the category does not cover `release`.
     pub fn rung_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()

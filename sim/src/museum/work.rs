@@ -1,8 +1,9 @@
 //! Numbers the trials of the bug catalogue, and adds their outcomes to the counts.
 //!
-//! In a category with four profiles, trial `t` of a release uses profile `t % 4` and base seed `t / 4 % 9`. It is trial
-//! `t / 36` of that pair, and its seed counts up from the base seed. A release's trial count therefore identifies
-//! exactly which trials were run, even if the search was interrupted and resumed.
+//! Each randomly generated test run (trial) of a Kafka release has a number `t`. In a bug category with four fault
+//! profiles, trial `t` uses profile `t % 4` and seed range `t / 4 % 9`. Its position within that profile and range is
+//! `t / 36`, and the seeds of a range count up from its base seed. The number of trials of a release therefore
+//! identifies exactly which trials were run, even if `trial museum` was interrupted and resumed.
 
 use super::book::{ReleaseResults, Unattributed};
 use super::flaws::key_of;
@@ -22,7 +23,8 @@ const APART: u64 = 1_000_000;
 /// The maximum number of failing trials without a known cause whose `trial replay` lines are stored.
 const MOST_NAMED: usize = 20;
 
-/// The position of a trial in the bug catalogue's search: its fault profile, its seed range (base seed) and its number.
+/// Identifies one of the bug catalogue's random test runs by its fault profile, its seed range (base seed), and its
+/// number within that range.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Place {
     /// The index of the fault profile among the profiles of its bug category.
@@ -34,7 +36,8 @@ pub struct Place {
 }
 
 impl Place {
-    /// Returns the fault profile and seed range of a release's trial number `trial`, counted from 0.
+    /// Returns the fault profile and the seed range that test run number `trial` of a Kafka release uses. Runs are
+    /// numbered from 0.
     pub fn of(wing: Wing, trial: u64) -> Place {
         let profiles = wing.profiles().len() as u64;
         Place {
@@ -44,7 +47,8 @@ impl Place {
         }
     }
 
-    /// Returns the position of the trial with this profile and seed, or `None` if the catalogue has no such trial.
+    /// Returns the position of the test run that has this fault profile and seed. Returns `None` if the bug catalogue
+    /// never runs that combination.
     pub fn at(wing: Wing, profile: Profile, seed: u64) -> Option<Place> {
         let profile = wing.profiles().iter().position(|known| *known == profile)?;
         let (base, number) = (usize::try_from(seed / APART).ok()?, seed % APART);
@@ -57,13 +61,15 @@ impl Place {
     }
 }
 
-/// Returns the number of trials in one round of the search: one for each combination of fault profile and seed range.
+/// Returns the number of test runs in one round. A round has one run for each combination of fault profile and seed
+/// range.
 pub fn round(wing: Wing) -> u64 {
     (wing.profiles().len() * BASES) as u64
 }
 
-/// Returns the search parameters for a release and fault profile. Only the `quorum` profile starts periodic timers at
-/// random offsets. The other profiles use fixed offsets, because their stored trial counts were measured that way.
+/// Returns the parameters for generating the test runs of a Kafka release and fault profile. Only the `quorum` profile
+/// starts periodic timers at random offsets. The other profiles use fixed offsets, because their stored results were
+/// measured with fixed offsets.
 pub fn question(release: Release, profile: Profile) -> Question {
     let phases = if profile == Profile::Quorum { Phases::Drawn } else { Phases::Fixed };
     Question {
@@ -76,13 +82,14 @@ pub fn question(release: Release, profile: Profile) -> Question {
     }
 }
 
-/// Runs trial number `trial` of a release and, if it fails, searches for the cause.
+/// Runs the randomly generated test with number `trial` for a Kafka release. If the test fails, searches for the cause.
 pub fn trial(wing: Wing, release: Release, trial: u64) -> Outcome {
     let place = Place::of(wing, trial);
     question(release, wing.profiles()[place.profile]).attributed_trial(place.seed())
 }
 
-/// Adds the outcome of a release's next trial to the counts. `micros` is the trial's processor time.
+/// Adds the outcome of one more random test run to the counts of a Kafka release. `micros` is the processor time that
+/// the run took.
 pub fn take(rung: &mut ReleaseResults, outcome: &Outcome, micros: u64) {
     let place = Place::of(rung.wing, rung.trials);
     assert_eq!(place.seed(), outcome.seed, "trials must be counted in order");
@@ -102,8 +109,8 @@ pub fn take(rung: &mut ReleaseResults, outcome: &Outcome, micros: u64) {
     enter_causes(rung, place, attribution);
 }
 
-/// Reruns the stored trials of a release that failed without a known cause. A newer version of Trial may know their
-/// cause, or may not report them as failures.
+/// Reruns the stored test runs of a Kafka release that failed without a known cause. The current version of Trial may
+/// be able to find their cause, or may no longer consider them failures.
 pub fn try_again(rung: &mut ReleaseResults, release: Release) {
     for known in std::mem::take(&mut rung.named) {
         let words: Vec<String> = known.line.split(' ').map(str::to_owned).collect();
@@ -127,7 +134,7 @@ pub fn try_again(rung: &mut ReleaseResults, release: Release) {
     }
 }
 
-/// Counts a failing trial for each of its causes.
+/// Adds a failing test run to the counts. A run with several causes is counted once for each cause.
 fn enter_causes(rung: &mut ReleaseResults, place: Place, attribution: &Attribution) {
     for cause in attribution.causes() {
         let explains = |names: &Explained| names.causes.contains(cause);

@@ -7,12 +7,12 @@
 //!
 //! 1. it is valid, and its run reaches its end: every condition that it waits for is met;
 //! 2. it fails in the same way;
-//! 3. it passes with the fix (a rule, or the prevention of a known flaw) and has no more unmet waits there than before,
-//!    and it still fails with every rule that earlier releases introduced. If no fix is known, no rule may fix it, and
-//!    the last copy of the record must be removed in the same way;
+//! 3. it has the same cause. It must pass with the fix (a rule, or the prevention of a known flaw), and must not have
+//!    more waits that time out with the fix than before. It must still fail with every rule that was introduced before
+//!    the fix. If no fix is known, no rule may fix it, and the last copy of the record must be removed in the same way;
 //! 4. for a liveness failure, it ends with as much time to recover as the original scenario, and with no fault active;
-//! 5. it still fails for every seed in [`Bench::seeds`], in the last passes with the same result, so that the scenario
-//!    does not become less reproducible.
+//! 5. it still fails for every seed in [`Bench::seeds`], so that the scenario does not become less reproducible. In the
+//!    last passes, it must also violate the same properties and lose the same records for each of those seeds.
 
 use super::{Executor, Progress};
 use crate::scenario::file::{Scenario, Verdict};
@@ -48,8 +48,8 @@ pub struct Bench<'a, C> {
     pub reason: Reason,
     /// The seeds for which every simplified scenario must still fail.
     pub seeds: Vec<u64>,
-    /// Whether a simplified scenario must also violate the same properties and lose the same records for all of
-    /// `seeds`.
+    /// Whether a simplified scenario must have the same outcome for every seed in `seeds`: the same violated properties
+    /// and the same lost records.
     pub same_verdict: bool,
     /// The executor that runs the shrinker's candidate scenarios.
     pub crew: &'a C,
@@ -63,8 +63,8 @@ pub struct Bench<'a, C> {
     last_copy: Option<Arc<str>>,
     /// For a liveness failure, the fault-free time that the cluster gets at the end to recover. Zero otherwise.
     rest: Micros,
-    /// The behaviour changes of the Kafka releases before the release that has the fix. A simplified scenario must
-    /// still fail with each of these changes applied.
+    /// The behaviour changes that Kafka made after the failing release and before the release with the fix. A
+    /// simplified scenario must still fail when any one of these changes is applied.
     before: Vec<Change>,
     most_tries: u64,
     go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
@@ -111,16 +111,16 @@ impl<'a, C: Executor> Bench<'a, C> {
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
         let mut before = later(&case);
-        // Choose the behaviour changes with which a simplified scenario must still fail. If the fix is several changes
-        // or a whole release, no single change may make the scenario pass. If the fix is one change, other changes of
-        // the same release are allowed to make it pass.
+        // A simplified scenario must keep the same cause. So choose the behaviour changes of later releases that must
+        // not make it pass. If the fix consists of several changes or a whole release, all single changes are chosen.
+        // If the fix is one change, only the changes of earlier releases than the fix are chosen.
         if let Some(fix) = reason.one_rule() {
             let first = before.iter().position(|change| change.since == fix.since);
             before.truncate(first.unwrap_or(0));
         }
-        // Some behaviour changes make the original scenario pass although they were rejected as the cause of the
-        // failure. Do not require simplified scenarios to fail with those changes, or every simplification would be
-        // rejected.
+        // Some behaviour changes make the original scenario pass, although the analysis has ruled them out as the cause
+        // of the failure. Do not require simplified scenarios to fail with those changes. Otherwise the shrinker could
+        // accept no simplification at all.
         before.retain(|change| {
             case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
         });
@@ -216,8 +216,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.reason.cure()?.given_to(case)
     }
 
-    /// Runs a test case. To save time, it skips the initial steps that it shares with the earlier run `past`, by
-    /// starting from a saved simulation state of that run.
+    /// Runs a test case. If the case begins with the same steps as the earlier run `past`, those steps are not
+    /// simulated again: the run starts from a simulation state that was saved during `past`.
     fn go(&self, case: &Case, past: Option<&ForkedRun>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
         let fork = past
@@ -274,8 +274,9 @@ impl<'a, C: Executor> Bench<'a, C> {
         Some(Tried { realised: gone.realised, verdict })
     }
 
-    /// Returns whether a test case fails for `seed` without any wait step timing out, and passes once the fix is
-    /// applied. If `same_verdict` is set, the failing run must also have the violations and lost records in `verdict`.
+    /// Runs a test case with `seed`. Returns true if the run fails, no wait step times out, and the run passes when it
+    /// is repeated with the fix. If `same_verdict` is set, the failing run must also have exactly the violations and
+    /// lost records in `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
         let case = case.from_seed(seed);
         let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
@@ -324,8 +325,9 @@ impl<'a, C: Executor> Bench<'a, C> {
         (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
     }
 
-    /// Makes `plan` the shrinker's current scenario if it still fails, and returns whether it does. The check is needed
-    /// because removing skipped steps can also remove clients from the scenario, which changes the run.
+    /// Runs `plan`, and makes it the shrinker's current scenario if it still fails. Returns whether it fails. The run
+    /// is needed even if `plan` only lacks steps that were skipped: removing such steps can also remove clients from
+    /// the scenario, which changes the run.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
         let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };
@@ -353,8 +355,8 @@ fn final_idle_time(plan: &Scenario) -> Micros {
     }
 }
 
-/// Returns whether two scenarios have the same seed, cluster and timing options, which is required for one to start
-/// from a saved simulation state of the other.
+/// Returns whether two scenarios have the same seed, cluster and timing options. Only then can a run of one scenario
+/// start from a simulation state that was saved during a run of the other.
 fn same_world(one: &Scenario, other: &Scenario) -> bool {
     one.seed == other.seed
         && one.cluster == other.cluster

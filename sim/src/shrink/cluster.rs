@@ -172,8 +172,8 @@ pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns variants of a scenario with fewer settings: no settings at all, or one settings table with all, half or one
-/// of its settings removed.
+/// Returns variants of a scenario with fewer settings. One variant has no settings at all. Each other variant changes
+/// one table of settings, by removing all of its settings, half of them, or one.
 pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let places = places(&plan.cluster);
@@ -217,8 +217,8 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
 }
 
 /// Returns variants of a scenario that check fewer `in_force` properties. These are properties that the scenario checks
-/// although the Kafka release does not guarantee them. This shrinker pass runs first, because a shortened scenario
-/// would violate such a property in every release, simply by ending too early.
+/// although the Kafka release does not guarantee them. This shrinker pass must run first. Otherwise the other passes
+/// could shorten the scenario until it violates such a property in every release, simply by ending too early.
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();

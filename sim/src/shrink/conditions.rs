@@ -1,9 +1,9 @@
 //! Shrinker pass that replaces a wait for a duration with a wait for a condition.
 //!
-//! The candidates are conditions that hold at the end of the wait but not at its start: a record is acknowledged, a
-//! broker leads, the ISR has changed, a session has expired, a log has grown. The scenario must still fail in the same
-//! way, and for no fewer seeds. The condition with which the scenario fails for the most seeds is chosen, and among
-//! equals the most readable one.
+//! The candidates are conditions that are true at the end of the wait but not at its start. Examples: a record is
+//! acknowledged, a broker is the leader, the ISR has changed, a session has expired, a log has grown. With the
+//! condition, the scenario must still fail in the same way, and for at least as many seeds. The condition with which
+//! the scenario fails for the most seeds is chosen. In a tie, the most readable condition is chosen.
 
 use super::Executor;
 use super::bench::Bench;

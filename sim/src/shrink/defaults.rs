@@ -2,9 +2,9 @@
 //! releases and affects the scenario's expected results (`verdicts`). The values are the defaults of the failing
 //! release.
 //!
-//! A scenario's expected results should show the effect of the release rule that the failure depends on. Without
-//! explicit settings they would also show changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and
-//! `acks=all` from 3.0 on.
+//! A scenario's expected results should differ between releases only because of the Kafka behaviour that causes the
+//! failure. Without explicit settings, the results would also differ where a default has changed. For example, an
+//! unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
 
 use super::Executor;
 use super::tell::outcomes;

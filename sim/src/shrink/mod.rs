@@ -1,16 +1,17 @@
 //! The shrinker: reduces a failing scenario to the smallest scenario that fails in the same way and for the same
 //! reason.
 //!
-//! 1. [`crate::why::search`] finds the reason: the rule that fixes the failure, or the known flaw. The reason is
-//!    preserved throughout: a candidate must violate the same property, pass with the fix, and fail with every earlier
-//!    rule ([`mod@bench`]). If there is no fix, the last copy of the record must be removed by the same kind of event.
+//! 1. [`crate::why::search`] finds the cause: the release-dependent rule that fixes the failure, or a known flaw. Every
+//!    candidate scenario must have the same cause ([`mod@bench`]). It must violate the same property, pass with the
+//!    fix, and still fail with every rule change that is older than the fix. If there is no fix, the last copy of the
+//!    lost record must be removed by the same kind of event.
 //! 2. Large parts are removed first, until nothing changes ([`reduce`]): the steps after the failure, chunks of steps
 //!    ([`steps`]), brokers, topics, partitions, replicas, clients, settings, network and disk options ([`cluster`]),
 //!    records ([`records`]) and waits ([`waits`]). Candidates run leniently, and only the steps that were carried out
 //!    are kept.
 //! 3. Durations are replaced with conditions ([`conditions`]) and node names with roles ([`roles`]), if the scenario
 //!    still fails in the same way and for no fewer seeds.
-//! 4. [`tell`] completes the scenario with remarks from the run's printed story, a title, and the expected results
+//! 4. [`tell`] completes the scenario with a title, remarks from the run's printed event log, and the expected results
 //!    (`verdicts`) for all releases.
 //!
 //! Shrinking is deterministic. Candidates are pure functions of the scenario, and the first one that fails is taken,

@@ -1,5 +1,5 @@
-//! Shrinker pass that sends fewer records, and names them, so that the printed story of the run can name a record that
-//! is lost.
+//! Shrinker pass that makes a scenario send fewer records. It also gives the records explicit values, so that the
+//! printed events of the run can identify a lost record.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Produce, Step, Workload};
@@ -64,7 +64,7 @@ fn smaller_produce(plan: &Scenario, produce: &Produce) -> Vec<Produce> {
     all
 }
 
-/// Returns a `produce` step that sends one named record instead of unnamed ones.
+/// Returns a `produce` step that sends one record with an explicit value, in place of records with generated values.
 fn named(plan: &Scenario, produce: &Produce) -> Produce {
     let value = Some(free_name(plan));
     Produce { value, values: None, count: None, size: None, every: None, ..produce.clone() }
@@ -108,7 +108,7 @@ fn smaller_workload(plan: &Scenario, workload: &Workload) -> Vec<Step> {
     all
 }
 
-/// Returns the first of the names `m1`, `m2`, ... that no record in the scenario has.
+/// Returns the first of the record values `m1`, `m2`, ... that the scenario does not use yet.
 fn free_name(plan: &Scenario) -> String {
     let mut taken = BTreeSet::new();
     fn collect(steps: &[Step], taken: &mut BTreeSet<String>) {

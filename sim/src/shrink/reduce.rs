@@ -1,8 +1,8 @@
 //! The order of the shrinker's passes. Each pass repeats until it finds nothing, and so does the whole sequence.
 //!
-//! A scenario that fails for every seed must keep doing so. A scenario whose failure depends on the seed is first
-//! reduced with that one seed. Then wait conditions make it fail for more seeds, and it must keep failing for those
-//! seeds.
+//! If a scenario fails for every seed, the shrunk scenario must also fail for every seed. If the failure depends on the
+//! seed, the scenario is first reduced with the original seed only. Timed waits are then replaced with conditions, so
+//! that the scenario fails for more seeds. From then on it must keep failing for those seeds.
 
 use super::bench::Bench;
 use super::{Executor, cluster, conditions, records, roles, steps, waits};
@@ -16,8 +16,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     bench.seeds = failing(bench);
     let is_robust = bench.seeds.len() as u64 == ROBUST;
     if !is_robust {
-        // If a scenario fails for only some seeds, it fails by chance. Simplified scenarios then need not fail for the
-        // same seeds.
+        // If the scenario fails for only some seeds, the failure depends on chance. In that case, do not require
+        // simplified scenarios to fail for those same seeds.
         bench.seeds.clear();
     }
     each(bench, "in force", cluster::less_in_force);
@@ -44,8 +44,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     });
 }
 
-/// Removes steps, cluster parts and records from a scenario, but keeps what makes the failure reproducible: settings,
-/// `hold` steps and wait durations.
+/// Removes steps, records and parts of the cluster from a scenario. Keeps settings, `hold` steps and wait durations,
+/// because they make the failure reproducible.
 fn fewer<C: Executor>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);

@@ -47,8 +47,8 @@ pub fn drop_chunks<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns variants of a scenario with a simpler step, with a shorter or inlined `when` step, or without a pair of
-/// steps that cancel each other out.
+/// Returns simpler variants of a scenario. Each variant simplifies one step, shortens or inlines one `when` step, or
+/// removes two steps that cancel each other out.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut replaced = |index: usize, steps: Vec<Step>| {
@@ -139,9 +139,9 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns variants of a scenario in which one asynchronous `when` step is made sequential. The step becomes a
-/// `run_until` for its condition, followed by its nested steps. These are placed before one of the later `run_for`
-/// steps.
+/// Returns variants of a scenario in which one asynchronous `when` step is made sequential. The `when` step is replaced
+/// with a `run_until` step for its condition, followed by its nested steps. The replacement is inserted before one of
+/// the later `run_for` steps.
 fn awaited(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {

@@ -1,14 +1,14 @@
 //! Turns the shrinker's result into a scenario file that is readable enough to be committed.
 //!
 //! 1. Records are renamed `m1`, `m2`, ... in the order in which they are sent.
-//! 2. Two remarks for the failing release are taken from the run's printed story: one at the deciding event, and one
-//!    with the outcome at the end.
+//! 2. Two remarks for the reader are added: one at the event that decided the failure, and one with the outcome at the
+//!    end. Their text comes from the event log that is printed for the run in the failing release.
 //! 3. The title, the lesson and the reading list are derived from the property and the rule.
 //! 4. The expected results (`verdicts`) are found by running all releases. The releases on both sides of every change
 //!    of result are listed, the failing release first. Defaults that affect the results are made explicit
 //!    ([`super::defaults`]).
-//! 5. The expected results are tested with many seeds. A release whose result depends on the seed is left out. If that
-//!    is the failing release, the scenario's description says so instead.
+//! 5. The expected results are tested with many seeds. A release whose result depends on the seed is left out. The
+//!    failing release is never left out: the scenario's description then says that the failure depends on the seed.
 
 use super::bench::Bench;
 use super::defaults::written_down;
@@ -67,7 +67,7 @@ pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     }
 }
 
-/// Returns the scenario with its records renamed `m1`, `m2`, ... in order.
+/// Returns the scenario with the values of its records changed to `m1`, `m2`, ... in order.
 fn with_short_record_names(plan: &Scenario) -> Scenario {
     fn collect(steps: &[Step], names: &mut Vec<String>) {
         for step in steps {
@@ -83,7 +83,8 @@ fn with_short_record_names(plan: &Scenario) -> Scenario {
     }
     let mut names = Vec::new();
     collect(&plan.steps, &mut names);
-    // In a condition on a log, a record name can be followed by its epoch: `m1@0`.
+    // A scenario refers to a record by its value, such as `m1`. In a condition on a log, the value can be followed by
+    // the record's epoch: `m1@0`.
     let new = |text: &str| {
         let (name, epoch) = text.split_once('@').map_or((text, None), |(name, epoch)| (name, Some(epoch)));
         let place = names.iter().position(|known| known == name)? + 1;
@@ -119,8 +120,8 @@ fn without_times(text: &str) -> String {
     left
 }
 
-/// Adds remarks to a shrunk scenario for the event that decided the failure and for the outcome. Their text comes from
-/// the run's printed story.
+/// Adds two remarks for the reader to a shrunk scenario: one about the event that decided the failure, and one about
+/// the outcome. Their text comes from the printed event log of the run.
 fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     let only_here = |text: String| Sentence::InEra(Table(vec![(name_of(release), text)]));
     let decided = slice.told.iter().find(|told| told.part == Part::Removal && told.decided.is_some());
@@ -130,7 +131,7 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
         scenario.steps.push(Step::Say(only_here(end)));
     }
     if let Some(told) = decided {
-        // Insert the remark before the first step that starts after the event.
+        // Insert the remark before the first step that starts after the event which the remark describes.
         let after = slice.entries.iter().position(|entries| *entries > told.entry);
         let place = after.unwrap_or(slice.entries.len() - 1).min(scenario.steps.len());
         let text = without_times(&format!("{} {}.", told.who, told.text.trim_end_matches('.')));
@@ -250,8 +251,9 @@ fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec
     told
 }
 
-/// Returns the number of seeds with which the scenario fails as expected in the failing release. Also removes the
-/// expected result (in `verdicts`) of any other release if that result occurs with fewer seeds.
+/// Returns for how many seeds the scenario fails as expected in the failing Kafka release. Also checks the expected
+/// result (in `verdicts`) of each other release, and removes that entry if it is correct for fewer seeds than the
+/// returned number.
 fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,

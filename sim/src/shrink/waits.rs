@@ -19,8 +19,8 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
     ROUND.iter().map(|millis| Span(Micros::from_millis(*millis)))
 }
 
-/// The number of candidate scenarios that the shrinker tests, each with all seeds, between two calls of the progress
-/// callback.
+/// The number of candidate scenarios that the shrinker tests between two calls of the progress callback. Each candidate
+/// is run with all seeds.
 const AT_ONCE: usize = 4;
 
 /// The default time limit of a `run_until` step.
@@ -40,8 +40,9 @@ pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<Str
     }
 }
 
-/// Finds the wait steps whose condition never becomes true once the fix is applied, and replaces each with a `run_for`
-/// of at least the time it took. Otherwise the scenario could not run on a release that has the fix.
+/// Finds the wait steps whose condition never becomes true when the fix is applied. Replaces each with a `run_for` that
+/// is at least as long as the wait was in the failing run. Otherwise the scenario could not run on a release that has
+/// the fix.
 pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     let path = Path::default().key("steps");
     let mut index = 0;
@@ -116,8 +117,9 @@ pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Adopts the candidate scenario that fails for the most seeds, and returns whether one was adopted. The candidate must
-/// fail for at least as many seeds as the current scenario, or for more if `only_more` is set.
+/// Makes the candidate that fails for the most seeds the shrinker's current scenario, and returns whether there was
+/// such a candidate. The candidate must fail for at least as many seeds as the current scenario. If `only_more` is set,
+/// it must fail for more seeds.
 pub fn best<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

@@ -1,8 +1,8 @@
 //! A test case ([`Case`]): a scenario, a Kafka release and a seed, which can be run repeatedly and with changes.
 //!
-//! Runs of a case are lenient. A step that cannot be carried out is skipped, and optionally so is a condition that is
-//! not met, which is common when a rule has been overridden. Remarks for the reader and expectations do not affect a
-//! run, so they are removed.
+//! A run of a test case tolerates steps that do not work, which are common when a rule has been overridden. A step that
+//! cannot be carried out is skipped. Optionally, a wait for a condition that never becomes true is skipped too. Remarks
+//! for the reader and expectations do not affect a run, so they are removed from the scenario.
 
 use super::failure::Failure;
 use crate::scenario::condition::Condition;
@@ -160,8 +160,8 @@ fn without_remarks(scenario: &Scenario) -> Scenario {
 fn steps_without_remarks(steps: &[Step]) -> Vec<Step> {
     let mut left = Vec::new();
     for step in steps {
-        // In a test case every step is allowed to have no effect, so remove the wrapper that marks a single step as
-        // optional.
+        // A scenario can mark a single step as allowed to have no effect. A test case allows that for every step, so
+        // remove the mark.
         match step.bare() {
             step if step.kind() == Kind::Words => {}
             // An empty condition is met at once.

@@ -1,10 +1,10 @@
 //! Finds the causes of a failing trial: for every violated property, the cause that [`super::search`] finds. A failure
 //! for which no cause is found is *unattributed*.
 //!
-//! The most severe failure comes first. Other violations that its fix prevents count as its consequences if they are in
-//! the same partition; otherwise they get their own search. Violations that remain with the fix are attributed
-//! next, and so on. If the most severe failure has no cause, the one that occurred first is tried: a late consequence
-//! recurs less reliably.
+//! The most severe failure is analysed first. Its fix may also prevent other violations. Those count as consequences of
+//! the failure if they are in the same partition, and are analysed separately otherwise. Violations that remain despite
+//! the fix are analysed next, and so on. If no cause is found for the most severe failure, the earliest failure is
+//! analysed instead, because reruns reproduce a late consequence less reliably.
 //!
 //! The result is a pure function of the trial: no state is kept from one trial to the next.
 
@@ -16,7 +16,7 @@ use super::scope::Scope;
 use super::search::{Judge, Search};
 use std::fmt;
 
-/// The maximum number of searches for a cause in one trial.
+/// The maximum number of failures of one test run for which a cause is looked for.
 const ROUNDS: usize = 5;
 
 /// A set of failures of one trial that have the same causes.
@@ -24,7 +24,7 @@ const ROUNDS: usize = 5;
 pub struct Explained {
     /// The names of the violated properties, and of any other ways in which the trial fails.
     pub fails_by: Vec<&'static str>,
-    /// The causes of these failures. Empty if no cause was found.
+    /// The causes of the failures in `fails_by`. Empty if no cause was found.
     pub causes: Vec<Cause>,
     /// The number of reruns, with other seeds or timings, in which the failure occurred again.
     pub alike: usize,
@@ -84,8 +84,8 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         };
         let fixed = cure.given_to(&base).expect("the fix has already been applied to this test case");
         let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
-        // The most severe failure can remain despite the fix: a different cause may trigger the same failure much later
-        // in the run.
+        // The most severe failure may still occur with the fix, because a different cause can violate the same property
+        // much later in the run.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
         let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);
@@ -101,8 +101,8 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
     all
 }
 
-/// Takes the failures that disappear when the most severe failure (`strongest`) is fixed. Splits them into consequences
-/// of that failure and unrelated failures.
+/// Classifies the other failures that disappear when the most severe failure (`strongest`) is fixed. Returns those that
+/// are consequences of `strongest`, and those that are unrelated to it.
 fn consequences(
     case: &Case,
     strongest: &str,
@@ -120,7 +120,7 @@ fn consequences(
     gone.into_iter().partition(|name| {
         let can_follow =
             subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));
-        // Every partition depends on the metadata quorum.
+        // A failure of the metadata quorum can affect any partition.
         let is_affected = Scope::of(strongest) == Scope::Quorum
             || partitions(name).iter().any(|partition| affected.contains(partition));
         can_follow && is_affected

@@ -1,9 +1,9 @@
 //! Estimates how likely the failure was at each point of a run.
 //!
-//! The simulation is forked at regular event intervals during the steps that wait. Several continuations ("futures")
-//! are run from each fork: latencies and tie-breaks come from other seeds, and the remaining steps are carried out as
-//! planned. The fraction that fails is the probability of the failure, given what had happened up to the fork. A jump
-//! in the probability shows where the outcome was decided.
+//! The simulation state is saved at regular event intervals while the scenario's wait steps run. The run is then
+//! continued several times from each saved state. Each continuation (a "future") takes its latencies and tie-breaks
+//! from another seed, and carries out the remaining steps unchanged. The fraction of continuations that fail estimates
+//! the probability of the failure at that saved state. A jump in the probability shows where the outcome was decided.
 
 use super::case::{Case, era_of};
 use super::crew::Executor;
@@ -15,11 +15,12 @@ use kafka::time::Time;
 /// The estimated probability of the failure at one point of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Chance {
-    /// The simulated time of the saved state from which the reruns start that estimate the probability of the failure.
+    /// The failure probability is estimated by rerunning from a saved simulation state. This is the simulated time of
+    /// that state.
     pub at: Time,
-    /// The number of simulation events before the saved state from which the reruns start.
+    /// The number of simulation events that had occurred when the state was saved for the reruns.
     pub events: u64,
-    /// The index of the scenario step that was waiting when the simulation state was saved for the reruns.
+    /// The index of the scenario step that was in progress when the simulation state was saved for the reruns.
     pub step: usize,
     /// How many of the reruns from this point of the run failed.
     pub failed: u32,
@@ -53,7 +54,8 @@ pub fn chances<C: Executor>(
         case.seed,
         Going { forgiving: true, budget, keep: Keep::Steps, ..Going::default() },
     );
-    // The printed report omits the events of cluster startup, so no rerun starts from a state during startup.
+    // The printed report omits the events of cluster startup. Reruns therefore start only from states that were saved
+    // after the startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
     let told = first.result.events - from;
     let every = (told / moments.max(1)).max(1);
@@ -90,7 +92,7 @@ pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
     let rises =
         chances.windows(2).enumerate().map(|(index, pair)| (index + 1, pair[0].percent(), pair[1].percent()));
     let most = rises.filter(|(_, from, to)| to >= &(from + 25));
-    // If several rises in probability are equally large, take the earliest.
+    // If several rises in the failure probability are equally large, take the earliest rise.
     most.min_by_key(|(index, from, to)| (100 - (to - from), *index))
 }
 

@@ -49,7 +49,8 @@ impl Change {
         value_of(self.rule, self.to)
     }
 
-    /// Returns the description of the rule's value in the failing release.
+    /// Returns the description of the value that the release-dependent rule has in the Kafka release where the test
+    /// case fails.
     pub fn value_before(&self) -> RuleValue {
         value_of(self.rule, self.from)
     }

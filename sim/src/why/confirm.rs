@@ -2,18 +2,17 @@
 //!
 //! Any change of a rule also changes the timing of a run, so a failure can disappear by accident. Therefore:
 //!
-//! 1. The two runs, with the fix and without it, are compared event by event. The point at which they diverge is the
-//!    first decision of the rule that has an effect. It comes before the violation, or the failure would still be
-//!    there.
-//! 2. Both are repeated in pairs, with the same change of timing in each ([`Timing`]).
-//! 3. Without the fix the failure must recur at least [`RECURRENCES`] times. If the fix only changed timing, each of
-//!    these failures would be equally likely to occur with it: that all of them occur without it has a chance of 1 in
-//!    256.
-//! 4. With the fix it must not recur. A plan may contain a second flaw that violates the same property, so a few
-//!    recurrences are accepted if the other known fixes prevent them, and each of them raises the number that step 3
-//!    asks for.
-//! 5. With KRaft, a fix that changes a run from its start may only make metadata travel faster. So the failure must not
-//!    recur with it when one broker after the other gets its metadata late.
+//! 1. The two runs, with the fix and without it, are compared event by event. They first differ at the point where the
+//!    changed rule first has an effect. That point comes before the violation, or the fix could not have prevented it.
+//! 2. Both runs are repeated several times, each time with the same change of timing in both ([`Timing`]).
+//! 3. Without the fix, the failure must recur at least [`RECURRENCES`] times. If the fix only changed the timing, each
+//!    failure would be equally likely in the run with the fix and in the run without it. The chance that all failures
+//!    occur in the runs without the fix would then be 1 in 256.
+//! 4. With the fix, the failure must not recur. However, a scenario may contain a second flaw that violates the same
+//!    property. A few recurrences are therefore accepted if the other known fixes prevent them. Each accepted
+//!    recurrence raises the number of failures that step 3 requires.
+//! 5. With KRaft, a fix that changes a run from its start may hide the failure just by making metadata arrive sooner.
+//!    Such a fix is also tested with delayed metadata, for one broker at a time. The failure must not recur.
 
 use super::case::Case;
 use super::change::has_quorum;
@@ -26,20 +25,20 @@ use crate::world::spec::NetworkSpec;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// The number of reruns without a candidate fix that must reproduce the failure before the fix counts as confirmed.
+/// To confirm a candidate fix, at least this many reruns must reproduce the failure when the fix is not applied.
 const RECURRENCES: usize = 8;
-/// Each rerun that still fails with a candidate fix raises, by this amount, the number of reruns that must fail without
-/// the fix.
+/// A candidate fix is confirmed only if enough reruns fail without the fix. Each rerun that fails despite the fix
+/// raises the required number by this amount.
 const PENALTY: usize = 4;
 /// A candidate fix is rejected if the failure occurs in more than this many reruns with the fix.
 const MOST_WITH_FIX: usize = 6;
 /// The minimum number of rounds (pairs of reruns with and without the fix) for every kind of [`Timing`] change.
 const LEAST_ROUNDS: u64 = 3;
-/// The minimum number of rerun pairs with added network jitter ([`Timing::Delays`]), for a candidate fix that changes
-/// the run from its start. Such a fix can make all later events earlier or later, whatever the seed.
+/// Applies to a candidate fix that changes the run from its very start. Such a fix can shift all later events, whatever
+/// the seed. It must be tested in at least this many pairs of reruns with added network jitter ([`Timing::Delays`]).
 const LEAST_DELAYS: u64 = 8;
-/// The number of rerun rounds after which the test of a candidate fix may give up. It gives up if the failure recurs
-/// too rarely to confirm the fix.
+/// If reruns reproduce the failure too rarely, a candidate fix cannot be confirmed. The attempt to confirm the fix may
+/// then be abandoned after this many rounds of reruns.
 const PATIENT_ROUNDS: u64 = 8;
 /// The maximum number of rounds (pairs of reruns with and without the fix) for each kind of [`Timing`] change.
 const MOST_ROUNDS: u64 = 48;
@@ -58,11 +57,12 @@ const LATE_BROKERS: usize = 5;
 /// A way to change the timing of a run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Timing {
-    /// Reruns use different network latencies from the point at which the runs with and without the fix diverge. The
-    /// run has already reached the preconditions of a rare race at that point, so the race is likely to recur.
+    /// Reruns repeat the original run up to the point where the fix first has an effect, and use different network
+    /// latencies after that. The preconditions of a rare race are already in place at that point, so the race is likely
+    /// to occur again.
     Latencies,
-    /// Reruns get much more network jitter, starting shortly before the runs with and without the fix diverge. If the
-    /// fix only makes a race less likely, the failure then recurs.
+    /// Reruns get much more network jitter, starting shortly before the fix first has an effect. If the fix only makes
+    /// a race less likely, the jitter makes the failure occur despite the fix.
     Delays,
     /// Another seed for the whole run.
     Seed,
@@ -73,8 +73,8 @@ pub(super) enum Timing {
 pub(super) struct Variation {
     timing: Timing,
     round: u64,
-    /// The number of simulation events after which the timing of the rerun changes. `None` if the timing differs from
-    /// the start.
+    /// The number of simulation events after which the rerun starts to use different timing. `None` if the whole rerun
+    /// uses different timing.
     after: Option<u64>,
 }
 
@@ -89,12 +89,12 @@ pub(crate) struct Support {
     pub without_fix: usize,
     /// How often the failure recurred with the fix.
     pub with_fix: usize,
-    /// For each known flaw that the fix prevents, a sentence that says how the flaw showed in the failing run. A flaw
-    /// that is modelled as a value of a release-dependent rule has no sentence.
+    /// For each known flaw that the fix prevents, a sentence that describes the evidence of the flaw in the failing
+    /// run. There is no sentence for a flaw that is modelled as a value of a release-dependent rule.
     pub evidence: Vec<String>,
 }
 
-/// The time of each event of a run, with the number of events up to it.
+/// For each event of a run: its time, and the number of events that had been simulated by then.
 pub(super) type Schedule = Vec<(Time, u64)>;
 
 /// Saved simulation states of the runs without and with a fix, taken at a point where the runs have not diverged yet.
@@ -113,8 +113,8 @@ const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
 impl Search<'_> {
-    /// Runs the test case with the fix, and returns its events up to the first one whose time differs from the failing
-    /// run.
+    /// Runs the test case with the fix, and compares the times of its events with those of the failing run. Returns the
+    /// events before the first difference.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
         fixed.watched(self.budget, &mut |world: &World| {
@@ -145,7 +145,8 @@ impl Search<'_> {
         let (mut pairs, mut untried) = (0, Vec::new());
         for round in 0..MOST_ROUNDS {
             for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
-                // Spend the remaining reruns on those kinds of timing change that have already reproduced the failure.
+                // After the first rounds, try only the kinds of timing change that have already reproduced the failure,
+                // if there are any.
                 let recurs = without_fix.contains(&timing) || with_fix.contains(&timing);
                 if round < LEAST_ROUNDS || recurs || without_fix.is_empty() {
                     let after = pair.forks(timing).as_ref().map(|forks| forks[WITHOUT_FIX].world.events());
@@ -196,8 +197,8 @@ impl Search<'_> {
         None
     }
 
-    /// Reruns the test case with the fix while one broker gets its metadata late. Returns whether the failure recurs,
-    /// and still recurs when all other known fixes are applied too.
+    /// Reruns the test case with the candidate fix, while the metadata updates to one broker are delayed. Returns true
+    /// if the failure occurs in such a rerun, and also occurs when all other known fixes are applied too.
     fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
         let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
         let before_first_step = |case: &Case| {
@@ -218,9 +219,9 @@ impl Search<'_> {
         brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
     }
 
-    /// Saves the simulation states of the runs with and without the fix, just after the last event that they have in
-    /// common. If that is not possible, saves them before the step that is running at that event. Returns `None` if the
-    /// runs diverge during cluster startup.
+    /// Saves the simulation states of the runs with and without the fix, just after the last event that both runs have
+    /// in common. If a state cannot be saved there, both are saved before the scenario step during which that event
+    /// occurs. Returns `None` if the runs already differ during cluster startup.
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
@@ -276,7 +277,7 @@ impl Variation {
     }
 }
 
-/// Returns a copy of the test case whose timing differs from the start of the run.
+/// Returns a copy of the test case with changed timing. The change applies to the whole run, from its start.
 fn varied(case: &Case, variation: Variation) -> Case {
     let (seed, more) = match variation.timing {
         // The random latency of a message depends on its send time. A shift of a few microseconds therefore changes all

@@ -2,7 +2,7 @@
 
 /// An executor that runs jobs sequentially or in parallel. The results do not depend on which.
 pub trait Executor: Sync {
-    /// Returns the index and result of the lowest-numbered of `count` jobs that returns `Some`.
+    /// Runs `count` numbered jobs. Returns the index and the value of the lowest-numbered job that returns `Some`.
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)>;
     /// Returns the results of all `count` jobs, in order.
     fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T>;

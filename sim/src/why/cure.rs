@@ -69,9 +69,9 @@ pub struct FixingChanges {
     pub rules: Vec<Change>,
     /// The known Kafka flaws that the fix prevents.
     pub known: Vec<&'static Known>,
-    /// A later Kafka release in which the test case passes. `rules` then lists the behaviour changes that make it pass
-    /// in that release. If `rules` is empty, the fix is another change in that release, such as the default of a
-    /// setting.
+    /// A later Kafka release in which the test case passes. `rules` then lists the behaviour changes that make the test
+    /// case pass in that release. If `rules` is empty, the failure is fixed by some other change in that release, such
+    /// as a new default setting.
     pub release: Option<Release>,
 }
 

@@ -23,8 +23,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The observation that shows that a known flaw was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evidence {
-    /// The flaw is modelled as one value of a release-dependent rule. The evidence is that the run diverges when the
-    /// rule has another value; [`super::confirm`] finds the point at which it diverges.
+    /// The flaw is modelled as one value of a release-dependent rule. If the run takes a different course with another
+    /// value of the rule, the flawed behaviour must have occurred. [`super::confirm`] finds the point at which the runs
+    /// differ.
     Decision,
     /// A replica lost a committed record in a power failure.
     CommittedRecordLost,
@@ -39,7 +40,8 @@ pub(super) enum Evidence {
     RepeatedMarker,
     /// A producer split a batch.
     SplitBatch,
-    /// An unclean election removed a transaction marker, or records of a transaction coordinator.
+    /// An unclean leader election removed a transaction marker, or removed records from the log of a transaction
+    /// coordinator.
     TransactionEndLost,
     /// The consumer that skipped records had read a deleted topic with the same name.
     PositionOfDeletedTopic,
@@ -47,7 +49,7 @@ pub(super) enum Evidence {
     Violation(&'static str),
 }
 
-/// The properties whose violations name the offset of a record that is missing.
+/// The properties for which a violation report gives the offset of a missing record.
 const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
 
 impl Evidence {
@@ -61,8 +63,8 @@ impl Evidence {
             Evidence::MetadataLost => metadata_lost(&run, |_| true),
             Evidence::MetadataDirectoryLost => {
                 let is_strict = case.plan.cluster.disks.journal == JournalWord::Strict;
-                // The quorum epoch is stored in the metadata directory too. A controller that is the only voter elects
-                // itself as soon as it starts.
+                // A controller that has lost its metadata directory has also lost its quorum epoch, and restarts in
+                // epoch 0. If it is the only voter, it elects itself at once and is already in epoch 1.
                 metadata_lost(&run, |raft| {
                     is_strict && raft.election().epoch.0 <= i32::from(raft.voters().len() == 1)
                 })
@@ -93,9 +95,9 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Calls `look` after every event of the failing run, and returns its first `Some`. `look` is also called for the
-    /// first event after the violation. This is needed if a scenario step, such as a restart, caused the violation,
-    /// because the step's effect is not visible earlier.
+    /// Calls `look` after every event of the failing run, and returns the first `Some` that `look` returns. `look` is
+    /// also called for the first event after the violation. If a scenario step such as a restart caused the violation,
+    /// the effect of the step becomes visible only at that event.
     fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
         self.case.watched(self.budget, &mut |world: &World| {
@@ -107,8 +109,8 @@ impl Run<'_> {
         found
     }
 
-    /// Returns the simulation state just after the violation, including the names of all events that nodes have
-    /// reported so far.
+    /// Returns the simulation state just after the violation. The state includes the names of all events that the nodes
+    /// have reported up to then.
     fn end(&self) -> Option<World> {
         let mut onlooker = |world: &World| world.now() <= self.until;
         let going = Going { budget: self.budget, count_notes: true, ..Going::default() };
@@ -122,7 +124,8 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
         let batch = drop.batch;
         let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
             || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
-        // A log that loses a record also loses all later records, or gets different records at their offsets.
+        // If a log loses a record, it also loses all later records, or later gets different records at their offsets.
+        // So a loss at or before the missing offset is related to the violation.
         let is_related = missing.is_none_or(|missing| {
             missing.partition == ghost.partition && batch.base_offset <= missing.offset
         });
@@ -157,7 +160,8 @@ fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> 
 /// the controller just after its restart, and returns whether this loss is evidence of the flaw.
 fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
     let mut committed = Offset::ZERO;
-    // For each controller: the incarnation that was seen last, and its log end offset.
+    // For each controller: the number of its most recently seen process incarnation, and the log end offset of that
+    // process.
     let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
     run.first(|world| {
         world.nodes.controllers().find_map(|(node, name)| {
@@ -168,8 +172,8 @@ fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<
             let is_lost = life != last_life && end < last_end.min(committed);
             (is_lost && counts(raft)).then(|| {
                 format!(
-                    "{name} restarted at {} ms with a metadata log that ends at offset {end}; it had held committed \
-                     metadata up to offset {}.",
+                    "{name} restarted at {} ms with a metadata log that ends at offset {end}; \
+                         before the restart, its log had committed metadata up to offset {}.",
                     world.now().millis(),
                     last_end.min(committed)
                 )

@@ -12,7 +12,7 @@ pub(crate) const KNOWN_FLAWS_PAGE: &str = "docs/known-flaws.md";
 pub(crate) const NO_CAUSE: &str = "no cause was found: this may be a bug in Trial";
 
 impl Known {
-    /// Returns the link to the flaw's section in the manual.
+    /// Returns the link to the section of Trial's manual that describes this known flaw.
     pub(crate) fn link(&self) -> String {
         format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
     }

@@ -18,8 +18,8 @@ pub const BUDGET: Budget = Budget { events: 400_000, time: Micros(900_000_000), 
 
 /// The failure name of a trial that reaches its limit on events, time or memory.
 pub const NEVER_ENDS: &str = "never-ends";
-/// The failure name of a trial that loses records although no setting or fault allows that, and that violates no
-/// checked property.
+/// The name of one kind of failure: a run loses records although no setting or fault allows that, but none of the
+/// checked properties is violated.
 pub const UNDECLARED_LOSS: &str = "undeclared-loss";
 
 /// One way in which a run fails.

@@ -1,10 +1,11 @@
 //! Known flaws: design flaws and bugs of Kafka that no release fixes, or that only some KRaft clusters avoid (see
 //! [`End`]).
 //!
-//! Each entry has a counterfactual: the same case with one change that prevents the flaw. The change is either a rule
-//! value that no release has, or a change of the plan. It must be as small as possible, since it may prevent other
-//! failures too. A change of the plan therefore comes with `Evidence` that the failing run must contain.
-//! [`super::search`] tests both.
+//! Each entry can change a test case so that the flaw cannot occur. It either sets a release-dependent rule to a value
+//! that no Kafka release has, or edits the scenario. The change must be as small as possible, because it may prevent
+//! other failures too. For the same reason, an entry that edits the scenario also names `Evidence` of the flaw, which
+//! the failing run must contain. [`super::search`] checks that the change prevents the failure, and that the evidence
+//! is present.
 //!
 //! **To add a flaw**, write an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is
 //! nothing to change), and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
@@ -51,8 +52,8 @@ pub enum End {
 }
 
 impl End {
-    /// Returns the words that say which releases fail to fix a known flaw: "no release" or "no release with ZooKeeper".
-    /// The caller appends "fixes it".
+    /// Returns the subject of a sentence about a known flaw: "no release" or "no release with ZooKeeper". The caller
+    /// appends "fixes it".
     pub fn nobody(self) -> &'static str {
         match self {
             End::Never => "no release",
@@ -108,8 +109,9 @@ pub const KNOWN: &[Known] = &[
         name: "reelected-leader",
         source: "KAFKA-2721",
         about: "A leader is elected again without having learned that another broker led in between. It \
-             keeps the old log end offsets of followers that have truncated in the meantime, so its high \
-             watermark passes records that they do not have.",
+             still uses the log end offsets that it last saw from its followers, although they have \
+             since truncated their logs. Its high watermark therefore passes records that the followers \
+             do not have.",
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -118,9 +120,10 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "position-validation",
         source: "KIP-320",
-        about: "A consumer asks for the end offset of its position's epoch. An uncleanly elected leader \
-             that never had that epoch responds with the end of an older one; if that is beyond the \
-             position, the consumer does not detect the truncation.",
+        about: "A consumer validates its position by asking the leader for the end offset of the \
+             position's leader epoch. An uncleanly elected leader that never had that epoch responds \
+             with the end offset of an older epoch. If that offset is beyond the position, the consumer \
+             does not detect the truncation.",
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::Decision,
@@ -130,8 +133,8 @@ pub const KNOWN: &[Known] = &[
         name: "leaving-members",
         source: "KAFKA-9672",
         about: "When a reassignment completes, the leader stops tracking the old replicas while they are \
-             still in the ISR. Its high watermark passes records that they lack, and one of them may be \
-             elected.",
+             still in the ISR. The high watermark then passes records that the old replicas lack, and an \
+             old replica may be elected.",
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -140,9 +143,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "live-brokers",
         source: "KIP-631",
-        about: "A broker uses the list of live brokers that arrives last. If that list is stale, the \
-             broker does not follow a broker that is missing from it, or add it to the ISR, until the \
-             controller sends another list.",
+        about: "A broker uses whichever list of live brokers arrives last. A stale list may lack a live \
+             broker. Until the controller sends another list, the receiver neither fetches from the \
+             missing broker nor adds that broker to an ISR.",
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -161,9 +164,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "first-sequence",
         source: "KIP-360",
-        about: "A leader that has no state for an idempotent producer accepts any sequence number. So a \
-             batch can overtake earlier ones that were rejected, which are written after it in a new \
-             epoch.",
+        about: "A leader that has no state for an idempotent producer accepts any sequence number. If the \
+             first batches were rejected, a later batch can therefore be written first. The rejected \
+             batches are written afterwards, in a new epoch.",
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::Decision,
@@ -183,8 +186,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "static-rejoin",
         source: "KIP-345",
-        about: "A static member that restarts gets its old assignment without a rebalance. Partitions that it had \
-                revoked for other members have no owner, and neither have topics that it has newly subscribed to.",
+        about: "A static member that restarts gets its old assignment without a rebalance. The partitions \
+             that it had revoked for other members then have no owner. Neither do the partitions of \
+             topics that it has newly subscribed to.",
         end: End::Never,
         subject: Subject::Coordinators,
         evidence: Evidence::Decision,
@@ -193,9 +197,10 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "isr-from-log",
         source: "KAFKA-13790",
-        about: "The response to an ISR change can reach a leader before the record in the metadata log \
-             does. If the leader has proposed another ISR member by then, it forgets that member and \
-             commits without it, although the controller may elect it.",
+        about: "The response to an ISR change can reach a leader before the matching record in the \
+             metadata log does. If the leader has proposed another ISR member by then, that record makes \
+             the leader forget the proposal. The leader then commits records without the new member, \
+             although the controller may elect that member.",
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -248,8 +253,8 @@ pub const KNOWN: &[Known] = &[
         name: "unknown-partition",
         source: "KAFKA-5202",
         about: "A broker that has just started can load its transactions before it has the metadata of all \
-                partitions. It treats those as deleted and sends them no marker, so read_committed consumers stop \
-                there.",
+             partitions. It treats the unknown partitions as deleted and sends them no transaction \
+             marker, so read_committed consumers of those partitions stop making progress.",
         end: End::KRaft,
         subject: Subject::Transactions,
         evidence: Evidence::Decision,
@@ -296,8 +301,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "overtaken-parts",
         source: "KIP-126",
-        about: "A producer sends the parts of a batch that was too large even if it has no retries. Without \
-                idempotence a later batch that was in flight is written before them.",
+        about: "A producer splits a batch that was too large and sends the parts, even with retries=0. \
+             Without idempotence, a later batch that was already in flight is written before those \
+             parts.",
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::SplitBatch,
@@ -317,9 +323,10 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "stopped-follower",
         source: "KAFKA-13972",
-        about: "If the controller sees a broker's old and new ZooKeeper session at once, it stops and starts the \
-                broker's replicas. A replica outside the ISR gets no new leader epoch, so it obeys the StopReplica, \
-                ignores the LeaderAndIsr, and never fetches again.",
+        about: "If a broker registers a new ZooKeeper session before the controller has noticed the loss \
+             of the old one, the controller stops and starts the broker's replicas. A replica outside \
+             the ISR gets no new leader epoch. The broker therefore obeys the StopReplica but ignores \
+             the LeaderAndIsr, and the replica never fetches again.",
         end: End::KRaft,
         subject: Subject::Storing,
         evidence: Evidence::Decision,
@@ -338,8 +345,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "deleted-settings",
         source: "KAFKA-16206",
-        about: "A broker that starts reads the metadata log as one change. If a topic was deleted and created again \
-                in it, the broker applies the settings of the deleted topic to the new one.",
+        about: "A broker that starts applies the whole metadata log as a single delta. If that log shows a \
+             topic being deleted and created again, the broker applies the settings of the deleted topic \
+             to the new one.",
         end: End::Never,
         subject: Subject::Storing,
         evidence: Evidence::Decision,
@@ -348,9 +356,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "kept-position",
         source: "KIP-516",
-        about: "A consumer keeps its position by the name of a topic. If the topic is deleted and created again, \
-                and grows beyond that position before the next fetch, the consumer skips its first records without \
-                an error.",
+        about: "A consumer tracks its position by topic name. Suppose that the topic is deleted, is \
+             created again, and grows beyond that position before the next fetch. The consumer then \
+             skips the first records of the new topic without an error.",
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::PositionOfDeletedTopic,
@@ -375,26 +383,26 @@ impl Known {
 /// Changes the test case so that each broker flushes its page cache just before its machine loses power. The times of
 /// all earlier events stay the same, and no process behaves differently.
 ///
-/// This change also hides any bug that appears only if a log lost its unflushed tail, such as a recovery that accepts a
-/// partial record. A bug that truncates a log which has lost nothing remains visible.
+/// This change also hides any other bug that appears only when a log loses its unflushed records. An example is a log
+/// recovery that accepts a partial record. The change does not hide a bug that truncates an intact log.
 fn written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { None } else { written_back_by(case, false) }
 }
 
-/// Like [`written_back`], flushes the page cache before each power loss, but only in clusters that track eligible
-/// leader replicas.
+/// Makes brokers flush the page cache before each power loss, as [`written_back`] does, but only in clusters that track
+/// eligible leader replicas.
 fn last_leader_written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { written_back_by(case, false) } else { None }
 }
 
-/// Returns whether the test case's cluster is formatted with eligible leader replicas. That is true of KRaft releases
-/// with the rule value `last-known-leader: if-alive`.
+/// Returns whether the test case's cluster has the eligible leader replicas feature enabled. This is the case for KRaft
+/// clusters in releases where the rule `last-known-leader` has the value `if-alive`.
 fn keeps_eligible(case: &Case) -> bool {
     has_quorum(case) && rules_of(case).values().contains(&("last-known-leader", "if-alive"))
 }
 
-/// Like [`written_back`], flushes the page cache before each power loss, but for the controllers of a KRaft quorum.
-/// This change also hides a bug in which a controller acknowledges records that it has not flushed.
+/// Like [`written_back`], but for the controllers of a KRaft quorum: makes them flush the page cache before each power
+/// loss. This change would also hide a bug in which a controller acknowledges records that it has not flushed.
 fn metadata_written_back(case: &Case) -> Option<Case> {
     written_back_by(case, true)
 }
@@ -422,9 +430,9 @@ fn is_controller(role: &Role) -> bool {
     }
 }
 
-/// Sets a release-dependent rule of the test case to a value that prevents a known flaw. No Kafka release has that
-/// value, or only an older one does. Returns `None` if the rule already has the value. The change can hide an unrelated
-/// failure only by changing the timing of the run.
+/// Prevents a known flaw in the test case by setting a release-dependent rule to a value that no Kafka release has, or
+/// that only an older release has. Returns `None` if the rule already has the value. This change can hide an unrelated
+/// failure only by shifting the timing of the run.
 fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
@@ -437,16 +445,16 @@ fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     if has_quorum(case) { with_rule(case, rule, value) } else { None }
 }
 
-/// Removes the steps that wipe a controller's disk from a test case. As a side effect, this prevents failures that
-/// depend on a controller fetching the whole log again.
+/// Removes the steps that wipe a controller's disk from a test case. As a side effect, this also hides unrelated
+/// failures that occur only when a controller fetches the whole metadata log again.
 fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// Removes the steps for which `is_removed` is true from a test case, or returns `None` if there are none. As a side
-/// effect, this prevents unrelated failures that depend on those steps.
+/// Returns a copy of the test case without the steps for which `is_removed` is true, or `None` if there are no such
+/// steps. As a side effect, this also hides unrelated failures that need the removed steps.
 fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
     let steps = replace_steps(&case.plan.steps, &mut |step| {
         Vec::from_iter((!is_removed(step)).then(|| step.clone()))
@@ -454,8 +462,8 @@ fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// If a step of the test case sets `max.message.bytes`, limits producers without retries to one request in flight. As a
-/// side effect, this may prevent failures that depend on when those producers send.
+/// Applies only if a step of the test case sets `max.message.bytes`. Limits every producer that has no retries to one
+/// request in flight. As a side effect, this may hide unrelated failures that depend on when those producers send.
 fn with_one_in_flight(case: &Case) -> Option<Case> {
     let limits =
         |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
@@ -515,8 +523,8 @@ fn has_own_epochs(case: &Case) -> bool {
         && cluster.eras.is_empty()
 }
 
-/// Values for `request.timeout.ms` and `delivery.timeout.ms` (which must be longer) that are too long to expire in a
-/// run.
+/// Values for `request.timeout.ms` and `delivery.timeout.ms` that are too long to expire during a run. The delivery
+/// timeout must be longer than the request timeout.
 const LONG_TIMEOUTS: (&str, &str) = ("600000", "1200000");
 
 fn set(settings: &mut Table<Setting>, name: &str, value: &str) {

@@ -1,8 +1,8 @@
 //! Checks whether a trial fails only because of known flaws ([`super::known`]). A user's test need not fail for those.
 //!
-//! A search for causes ([`super::causes`]) takes many runs, so a single run comes first. If the trial passes with the
-//! rules of the newest release, its failure is not due to known flaws alone: the user's test fails, and no cause is
-//! searched for.
+//! Finding the causes of a failure ([`super::causes`]) takes many runs. So the test is first rerun once with the
+//! behaviour of the newest Kafka release. If that rerun passes, known flaws cannot be the only cause. The user's test
+//! then fails without further analysis.
 
 use super::case::Case;
 use super::causes::{Attribution, causes};
@@ -13,14 +13,15 @@ use super::search::Judge;
 use crate::world::World;
 
 impl Attribution {
-    /// Returns whether every failure has a cause, and all causes are known flaws.
+    /// Returns whether a cause was found for every failure, and every cause is a known Kafka bug that no release fixes.
     pub fn is_only_known(&self) -> bool {
         self.is_complete() && self.causes().iter().all(|cause| matches!(cause, Cause::Known(_)))
     }
 }
 
-/// Finds the causes of a trial's failures (`fails_by`), so that known flaws can be told from other causes. Returns
-/// `None` without searching if the trial passes with the behaviour of the newest Kafka release.
+/// Finds the causes of the failures (`fails_by`) of a random test run, so that the caller can see whether they are all
+/// known Kafka flaws. If the run passes with the behaviour of the newest Kafka release, returns `None` and does not
+/// look for causes.
 pub fn unless_fixed(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
     let changes = later(case);
     if !changes.is_empty() && holds(&case.with(&overrides(&up_to_date(case, &changes))), fails_by, judge) {

@@ -1,8 +1,8 @@
 //! Counterfactuals: reruns a test case with one change, and checks whether it still fails.
 //!
-//! Every rule value of a later release is tried, one at a time, in release order. Then every step of the plan is
-//! removed, one at a time. Steps that let time pass are not removed, because that would only make the following steps
-//! come too early.
+//! First, the test case is rerun once for each behaviour change of a later Kafka release, in release order. Then it is
+//! rerun once for each step of the scenario, with that step removed. Steps that only let time pass are not removed,
+//! because the following steps would then just run too early.
 
 use super::case::Case;
 use super::change::{Change, later};
@@ -13,7 +13,7 @@ use crate::scenario::run::Budget;
 use crate::scenario::step::{Kind, Step};
 use std::collections::BTreeSet;
 
-/// The result of rerunning a failing test case with one release-dependent rule set to a later release's value.
+/// The outcome of rerunning a failing test case with one behaviour change of a later Kafka release applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ruled {
     /// The release-dependent rule that was changed for the rerun.
@@ -50,8 +50,8 @@ pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: 
         let mut case = case.clone();
         case.plan.steps.remove(*index);
         if case.ready().is_err() {
-            // Other steps may refer to a record, topic or message filter that the removed step named. Remove those
-            // steps too.
+            // The removed step may have defined the name of a record, topic or message filter. Also remove the steps
+            // that use such a name.
             let named = named(step);
             case.plan.steps = without(&case.plan.steps, &|name| named.contains(&name));
         }

@@ -1,8 +1,9 @@
-//! Selects the lines of a run's printed story that show the state behind a violation: leaders, votes, and the outcomes
-//! of transactions.
+//! Selects the printed events of a run that show the cluster state which led to a violation: leaders, votes, and the
+//! outcomes of transactions.
 //!
-//! A violation is often detected long after the decisions that led to it, so its causal chain of messages does not
-//! reach those decisions. Their lines are selected by the subject of the violated property instead.
+//! A violation is often detected long after the decisions that led to it. Following the chain of messages backwards
+//! from the violation does not reach those decisions. So their events are selected by what the violated property is
+//! about, such as a partition or a group.
 
 use super::scope::Scope;
 use crate::checkers::Violation;
@@ -37,8 +38,9 @@ const OF_GROUP: &[&str] =
 /// failure includes.
 const MOST: usize = 5;
 
-/// Returns the indexes of the run's recorded events (`entries`) that show the state behind a violation. If the
-/// violation is about a transactional record, `record` is the index of the entry that appends the record.
+/// Selects the recorded events of the run (`entries`) that show the cluster state which led to a violation, and returns
+/// their indexes. If the violation is about a transactional record, `record` is the index of the event that appends the
+/// record.
 pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
     let partition = violation.partition;
     let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {

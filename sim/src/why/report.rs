@@ -43,8 +43,8 @@ const ROWS: usize = 4;
 const NEEDLESS: usize = 6;
 /// The maximum number of steps that the report lists as needed for the failure.
 const NEEDED: usize = 14;
-/// The maximum number of behaviour changes of later releases that the report names in one list, not counting the
-/// confirmed fix.
+/// The report lists behaviour changes of later Kafka releases that were tried in addition to the confirmed fix. This is
+/// the maximum number of changes in one such list.
 const OTHER_FIXES: usize = 6;
 
 /// Formats the report as text.
@@ -145,7 +145,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let mut words: Vec<String> = Vec::new();
         for spared in why.steps.iter().filter(|spared| spared.breaks == breaks) {
             let mut step = in_words(&spared.step);
-            // The file may have the same step twice, and only one of them may be needed.
+            // The scenario file may contain two identical steps, of which only one is needed for the failure. Add the
+            // step number to tell them apart.
             if why.steps.iter().any(|other| other.step == spared.step && other.breaks != breaks) {
                 step += &format!(" (step {})", spared.index + 1);
             }
@@ -158,8 +159,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let needed = all(Some(false));
     if needed.len() > NEEDED {
         lines.extend(indented(&format!(
-            "without any one of {} steps the run holds: many of them may only change the timing. \
-                 `trial shrink` removes such steps",
+            "the run holds if any one of {} steps is removed. Many of these steps may matter only \
+                 for the timing; `trial shrink` removes such steps",
             needed.len()
         )));
     } else {
@@ -179,9 +180,9 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         _ => {
             let count = needless.len();
             lines.extend(indented(&format!(
-                "without any one of {count} other steps the run still fails, but not without all of \
-                     them: one step can have the same effect as another. Run `trial shrink` first to \
-                     keep only the steps that are needed"
+                "the run still fails if any one of {count} other steps is removed, but not if all \
+                     of them are: one step can have the same effect as another. Run `trial shrink` first \
+                     to keep only the steps that are needed"
             )));
         }
     }
@@ -219,7 +220,7 @@ fn plot(why: &Why) -> Vec<String> {
     // If several points in time share a column of the chart, plot the highest probability.
     let columns: Vec<u32> =
         chances.chunks(every).map(|chunk| chunk.iter().map(Chance::percent).max().unwrap_or(0)).collect();
-    // A probability that is always 100 % needs only one line.
+    // If the failure probability is 100 % at every point, the chart needs only one row.
     let is_flat = columns.iter().all(|percent| *percent == 100);
     let rows = if is_flat { 1 } else { ROWS };
     for row in (0..rows).rev() {
@@ -252,7 +253,7 @@ fn plot(why: &Why) -> Vec<String> {
             )
         }
         None if chances.iter().all(|chance| chance.failed == chance.futures) => {
-            "  The steps alone decide the failure: every rerun from every point fails.".to_owned()
+            "  The failure does not depend on chance: every rerun from every point fails.".to_owned()
         }
         None => "  No single point decided the failure: its probability never jumps by 25 percentage points.".to_owned(),
     });

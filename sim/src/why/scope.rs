@@ -14,7 +14,7 @@ pub(super) enum Scope {
     Quorum,
     /// The replicas of a partition, its leader and its ISR.
     Replication,
-    /// The records that a producer sends, and the results that it receives.
+    /// The records that a producer sends, and the acknowledgements or errors that it receives.
     Producers,
     /// The membership and the committed offsets of a consumer group.
     Groups,
@@ -107,7 +107,8 @@ impl Scope {
     pub(super) fn depends_on(self, subject: Subject) -> bool {
         use Subject::{Clients, Coordinators, Electing, Members, Producing, Storing, Transactions};
         match self {
-            // A deliberately planted bug simulates a bug in Trial: no Kafka release has it, so no release fixes it.
+            // A planted bug is added on purpose to imitate a bug in Trial. No Kafka release has it, so no change of a
+            // Kafka release can be its fix.
             _ if subject == Subject::Planted => false,
             Scope::Quorum => matches!(subject, Electing | Storing),
             Scope::Replication => {

@@ -7,8 +7,9 @@
 //!    messages have fields that a rule may need.
 //! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested
 //!    first: the others change more than what is wrong.
-//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run is stopped
-//!    once it has held for `AFTERMATH` longer than the failing one. Most of a run is the idle time at its end.
+//! 4. Some properties are checked continuously during the run. Such a property is violated soon after the faults or not
+//!    at all. A rerun is therefore stopped if it has no violation by the time of the original failure plus `AFTERMATH`.
+//!    This saves the idle time at the end, which is most of a run.
 
 use super::case::Case;
 use super::change::{Change, has_quorum, later, rungs, up_to_date};
@@ -28,30 +29,30 @@ use std::cell::{OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// When a candidate fix has several parts, each part is removed in turn to see whether it is needed. This is the number
-/// of other failing seeds that are rerun for that check.
+/// A candidate fix may consist of several changes. To see whether a change is needed, the failing run is repeated
+/// without that change. This is the number of additional failing seeds for which the run is repeated.
 pub const ALIKE: usize = 3;
 /// How many other seeds are tried in order to find seeds with the same failure.
 pub const NEIGHBOURS: u64 = 16;
-/// The search for other seeds with the same failure gives up after this many seeds if none of them has the failure.
+/// When looking for other seeds that reproduce a failure, give up after this many seeds if none has reproduced it.
 const FIRST_NEIGHBOURS: u64 = 5;
 
-/// The maximum number of later releases, and of combinations of fixes, that are rerun with different timing to confirm
-/// that they prevent the failure.
+/// Confirming a candidate fix takes many reruns with different timing. This is the maximum number of later releases,
+/// and of combinations of fixes, for which a confirmation is attempted.
 const MOST_TESTED: usize = 3;
 
 /// The time within which the consequences of a fault appear. By then sessions have expired, lagging replicas have left
 /// the ISR, and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
-/// A rerun with different timing reproduces a failure only if the failure occurs at most this much later than in the
-/// original run.
+/// The maximum time by which the failure may occur later in a rerun than in the original run. A failure after that does
+/// not count as a reproduction.
 const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 
 /// A function that returns the names of a run's failures.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
-/// The search for the cause of the most severe failure of a test case.
+/// The state of the analysis that looks for the cause of a test case's most severe failure.
 pub struct Search<'a> {
     pub(super) base: &'a Case,
     left: &'a [&'static str],
@@ -65,14 +66,15 @@ pub struct Search<'a> {
     pub(super) schedule: Schedule,
     /// Other seeds with the same failure.
     alike: OnceCell<Vec<u64>>,
-    /// Whether the failure recurs without any fix, for each change of timing that was tried.
+    /// For each change of timing that was tried: whether the failure occurred again when no fix was applied.
     pub(super) recurrences: RefCell<BTreeMap<Variation, bool>>,
     /// The fixes that were tested, with their results.
     tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search for a test case whose failures are `left`, the most severe first. `budget` limits each run.
+    /// Prepares to look for the cause of a test case's failure. `left` lists the failures that are not explained yet,
+    /// the most severe first. `budget` limits each run.
     pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
         let is_it = |violation: &&Violation| violation.property == left[0];
         let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
@@ -126,8 +128,8 @@ impl<'a> Search<'a> {
     }
 
     /// Runs a test case until it is clear whether the failure under investigation occurs, and returns the names of the
-    /// run's failures. If `from` is given, the run starts from that saved state with that seed. The run counts as
-    /// passing if it has not failed by the time of the original failure plus `longer`.
+    /// run's failures. If `from` is given, the run starts from the saved state in `from` and uses the seed in `from`.
+    /// The run counts as passing if it has not failed by the time of the original failure plus the duration `longer`.
     fn run_until_decided(
         &self,
         case: &Case,
@@ -158,7 +160,8 @@ impl<'a> Search<'a> {
         self.run_until_decided(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
     }
 
-    /// Returns whether the failure is absent from a run of the test case. A run that never ends does not prove that.
+    /// Runs the test case, and returns true if the failure does not occur. Returns false for a run that never ends,
+    /// because such a run does not prove that the failure is gone.
     fn is_gone(&self, case: &Case) -> bool {
         self.run_until_decided(case, None, AFTERMATH).is_some_and(|names| {
             let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
@@ -171,7 +174,8 @@ impl<'a> Search<'a> {
         cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
-    /// Returns whether a fix prevents the failure for the original seed and for the other seeds that have it.
+    /// Returns whether a fix prevents the failure for the original seed, and for the other seeds that reproduce the
+    /// failure.
     fn holds_from_other_seeds(&self, cure: &FixingChanges) -> bool {
         let Some(case) = cure.given_to(self.base) else { return false };
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
@@ -243,14 +247,15 @@ impl<'a> Search<'a> {
                 || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
-        // With KRaft, many behaviour changes between releases shift the timing of the whole run. The first release in
-        // which the run passes therefore says little about the cause.
+        // With KRaft, many behaviour changes between releases shift the timing of the whole run. The run may therefore
+        // pass in a later release by accident, so the first release in which it passes says little about the cause.
         if has_quorum(self.base) {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
         }
         // A behaviour change that only makes a client faster or slower can hide a transaction bug for every seed. The
-        // client's speed decides whether a delayed request arrives during the transaction that it would corrupt.
+        // reason is that the client's speed decides whether a delayed request arrives during a later transaction, and
+        // corrupts that transaction.
         if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
@@ -276,8 +281,9 @@ impl<'a> Search<'a> {
         Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
     }
 
-    /// Searches for a fix that prevents several known flaws, or that combines a known flaw with behaviour changes of
-    /// later releases. If there is none, searches for a later Kafka release in which the test case passes.
+    /// Looks for a fix that prevents several known flaws, or that prevents a known flaw and also applies behaviour
+    /// changes of later releases. If there is no such fix, looks for a later Kafka release in which the test case
+    /// passes.
     fn by_several_flaws(
         &self,
         changes: &[Change],
@@ -293,8 +299,8 @@ impl<'a> Search<'a> {
                 return Some(cure);
             }
         }
-        // A behaviour of a later release may need message fields that only that release has. So also rerun the test
-        // case on each later release as a whole.
+        // A behaviour of a later release may need message fields that older releases lack, so overriding a rule may not
+        // be enough. Therefore also rerun the test case on each later Kafka release, with all of its changes.
         let releases = rungs(self.base)
             .skip(1)
             .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
@@ -306,9 +312,9 @@ impl<'a> Search<'a> {
         Some(self.with_deciding_rules(cure, changes))
     }
 
-    /// Names KIP-447 as the cause if a consume-transform-produce application commits a result twice, and the failure
-    /// disappears in the release that introduced that KIP. This is a special case because the fix needs new message
-    /// versions, so overriding a release-dependent rule alone does not prevent the failure.
+    /// Names KIP-447 as the cause if a consume-transform-produce application commits its output for one input record
+    /// twice, and the failure disappears in the release that introduced KIP-447. This is a special case because KIP-447
+    /// needs new message versions, so overriding a release-dependent rule alone does not prevent the failure.
     fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
@@ -319,8 +325,8 @@ impl<'a> Search<'a> {
             .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
-    /// Finds the behaviour change at which the test case starts to pass when the changes of later releases are applied
-    /// cumulatively, in release order. Uses bisection.
+    /// Applies the behaviour changes of later Kafka releases cumulatively, in release order, and finds the first change
+    /// with which the test case passes. Uses bisection.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -333,9 +339,9 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// Returns the behaviour changes of later releases that each make the failing run pass without the others, in
-    /// release order. The callback `with` adds further fixes to each attempt. Changes are tried in groups, and a group
-    /// is skipped if the run still fails with all of its changes.
+    /// Finds every behaviour change of a later Kafka release that makes the failing run pass on its own. Returns them
+    /// in release order. The callback `with` adds further fixes to each attempt. To save runs, changes are first
+    /// applied in groups. If the run still fails with a whole group, its changes are not tried one by one.
     fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
@@ -350,8 +356,9 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Chooses among candidate fixes that all make the failing run pass. Of those that reruns confirm, returns the one
-    /// whose run diverges latest from the failing run.
+    /// Chooses one of several candidate fixes that all make the failing run pass. Only fixes that are confirmed by
+    /// reruns with different timing qualify. Among those, returns the fix that leaves the run unchanged for the longest
+    /// time.
     fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
             |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
@@ -359,9 +366,10 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// `several` is a fix that needs several behaviour changes. Searches for a simpler explanation: a Kafka release
-    /// that is older than the newest of those changes and already prevents the failure. Such a release exists if one of
-    /// its behaviours takes effect only with its own message versions.
+    /// Looks for a simpler explanation than `several`, which is a fix that needs several behaviour changes. The simpler
+    /// explanation is a Kafka release that already prevents the failure, although it is older than the newest of those
+    /// changes. This can happen if a behaviour of that release takes effect only with the message versions of that
+    /// release.
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
@@ -382,13 +390,14 @@ impl<'a> Search<'a> {
         if few != cure && self.is_confirmed(&few) {
             return Some(few);
         }
-        // The first attempt to drop unneeded changes from the fix used only a few seeds. It either dropped nothing, or
-        // dropped a change that is needed. Start again, and confirm each removal with reruns under different timing.
+        // The first attempt to drop unneeded changes from the fix tested only a few seeds. That attempt either dropped
+        // nothing, or dropped a change that is needed. Start again from the full fix, and confirm each removal with
+        // reruns under different timing.
         self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// Takes a fix that consists of upgrading to a later Kafka release, and adds the behaviour changes that explain it.
-    /// A change is added if reverting it makes the test case fail in that later release too.
+    /// The fix `cure` is an upgrade to a later Kafka release. Adds to `cure` the behaviour changes that explain why the
+    /// upgrade helps. A change is added if the test case fails in the later release once that change is reverted.
     fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
         let values = Rules::of(cure.release.expect("this fix consists of a later Kafka release")).values();
         let fixed = cure.given_to(self.base).expect("the fix has already been applied to this test case");
@@ -398,8 +407,8 @@ impl<'a> Search<'a> {
         };
         let with_rules =
             FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
-        // The added rule overrides only repeat the values that the later release already has. The test case is
-        // therefore the same with and without them.
+        // The rule overrides in `with_rules` only repeat values that the later release already has. They do not change
+        // the run, so the reruns that confirmed `cure` also confirm `with_rules`.
         let support = self.support(&cure);
         self.tested.borrow_mut().push((with_rules.clone(), support));
         with_rules

@@ -1,5 +1,5 @@
-//! The causal slice of a failure: the lines of the run's printed story that report the few events without which the
-//! failure would not have happened.
+//! Selects the few events of a run without which its failure would not have happened. These lines of the run's printed
+//! event log are called the causal slice of the failure.
 //!
 //! The slice is built backwards from the violation, and contains:
 //!
@@ -65,7 +65,7 @@ pub struct Told {
     pub entry: usize,
 }
 
-/// The role of an event in a failure, from most to least important.
+/// The role that an event plays in a failure. The variants are ordered from most to least important.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Part {
     /// The violation itself.
@@ -87,9 +87,9 @@ pub enum Part {
 pub struct Slice {
     /// The lines that describe the events that led to the failure, in order.
     pub told: Vec<Told>,
-    /// The length of the run's recorded event list at the start of each scenario step, and after the last step.
+    /// How many events had been recorded at the start of each scenario step, and after the last step.
     pub entries: Vec<usize>,
-    /// The name of the record that the failure is about, if any.
+    /// The value (such as `m1`) that identifies the record which the failure is about, if any.
     pub record: Option<String>,
     /// The lines of text that describe the property violation.
     pub report: Vec<String>,
@@ -136,7 +136,7 @@ fn how_lost(record: &Audited) -> Option<String> {
     Some(format!("{} is lost{by}: {how}.", record.name))
 }
 
-/// Returns the name of the record that a failure is about.
+/// Returns the value (such as `m1`) that identifies the record which a failure is about.
 fn record(result: &RunResult, failure: &Failure) -> Option<String> {
     let (partition, batch) = failure.about(result)?;
     let of_batch = |record: &Audited| record.partition == partition && record.batch == Some(batch);
@@ -171,8 +171,8 @@ pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, 
     shorten(told.into_iter().map(|(_, told)| told).collect())
 }
 
-/// Returns the events that led to a failure, each with its index among the run's recorded entries, and the time at
-/// which the failure was detected.
+/// Returns the events that led to a failure, and the time at which the failure was detected. Each event comes with its
+/// index in the list of all recorded events of the run.
 fn events(
     result: &RunResult,
     failure: &Failure,
@@ -248,8 +248,8 @@ fn events(
             give(index, Part::Promise);
             roots.extend(event_of(&entries[index]));
         }
-        // If a record was removed from a log, that event explains the loss of the record. Otherwise the explanation
-        // must start from the cluster state that violates the property.
+        // If an event removed a record from a log, that event explains the loss of the record. If there is no such
+        // event, the explanation must start from the cluster state that violates the property.
         let is_explained = !drops.is_empty() || in_transaction[1].is_some();
         for index in related(entries, violation, in_transaction[1]) {
             give(index, Part::Election);
@@ -284,8 +284,8 @@ fn events(
     {
         match more {
             0 => {}
-            1 => first.text += " (1 more violation of this property follows)",
-            more => first.text += &format!(" ({more} more violations of this property follow)"),
+            1 => first.text += " (this property is violated 1 more time later)",
+            more => first.text += &format!(" (this property is violated {more} more times later)"),
         }
     }
     (told, seen_at)
@@ -298,8 +298,9 @@ fn event_of(entry: &Entry) -> Option<EventId> {
     }
 }
 
-/// If a violation is about a transactional record, returns the indexes of three recorded entries of the run: the
-/// transaction marker before the record, the record's append, and the marker after the record.
+/// For a violation that concerns a transactional record, finds three entries in the recorded events of the run: the
+/// transaction marker before the record, the append of the record, and the marker after the record. Returns their
+/// indexes.
 fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>; 3] {
     let Some(name) = result.audit.in_transaction_at(violation.partition, violation.offset) else {
         return [None; 3];
@@ -364,8 +365,8 @@ fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
     }
 }
 
-/// Returns the printed heading of each scenario step: its position (index among the recorded entries, index of the
-/// step), its text and its time.
+/// Returns the printed heading of each scenario step, with the step's position and time. The position consists of an
+/// index into the recorded events and the index of the step in the scenario.
 fn headings(gone: &Gone) -> Vec<((usize, usize), &str, Time)> {
     let entries = gone.result.world.recorder.entries();
     let before = gone.forks.iter().map(|fork| (fork.step, fork.world.recorder.entries().len()));

@@ -41,7 +41,8 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
             _ => ConfigKind::Consumer,
         };
         for (place, (name, values)) in SETTINGS.into_iter().enumerate() {
-            // Each client starts at a different index of the random values, so that clients get different settings.
+            // Each client reads the random values from a different starting index, so that the clients get different
+            // settings.
             let choice = draw.up_to((place + index) % SETTINGS.len(), 3 * values.len() as u64 - 1) as usize;
             let is_free = has_an_effect(kind, name)
                 && default_of(kind, plan.era, name).is_some()
@@ -50,8 +51,8 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
                 set(&mut spec.settings, name, value);
             }
         }
-        // A consumer that waits for more bytes than it may fetch gets one batch per `fetch.max.wait.ms`, and never
-        // catches up.
+        // If `fetch.min.bytes` exceeds the fetch size limit, the consumer gets only one batch per `fetch.max.wait.ms`
+        // and never catches up. So do not combine these settings.
         if spec.settings.get("fetch.min.bytes").is_some() {
             spec.settings.0.retain(|(name, _)| {
                 !["fetch.max.bytes", "max.partition.fetch.bytes"].contains(&name.as_str())

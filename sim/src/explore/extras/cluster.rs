@@ -33,7 +33,8 @@ pub(super) fn set_broker(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<(
     Some(())
 }
 
-/// The cluster is formatted with a feature one level below the default of its release, and an operator upgrades it.
+/// Formats the cluster with one feature (such as `metadata.version`) set one level below the default of the Kafka
+/// release. An operator later upgrades that feature.
 pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_quorum())?;
     let modelled = [MetadataVersion::FEATURE_NAME, ELR_FEATURE, "transaction.version"];
@@ -54,8 +55,8 @@ pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
 pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let names = controllers::names(&plan.cluster);
     let is_dynamic = features::allows(&features::supported_by(plan.era.release), KRAFT_FEATURE, 1);
-    // A controller with a new disk has no vote in a dynamic quorum. With one more voter removed, the majority could be
-    // gone.
+    // Skip scenarios that wipe a disk. A controller with a new disk has no vote in a dynamic quorum, so removing
+    // another voter could leave the quorum without a majority.
     let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == Fault::Wipe);
     require(plan.has_quorum() && is_dynamic && names.len() >= 3)?;
     require(!plan.has_step(wipes))?;

@@ -44,7 +44,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     const NEW: &str = "consumer-7";
     default_of(ConfigKind::Consumer, plan.era, INSTANCE)?;
     let (old, own_topics) = plan.member(draw)?;
-    // The last member subscribes to all topics.
+    // Use either the topics of the replaced member or all topics. The last member of the group subscribes to all
+    // topics.
     let topics = if draw.one_in(4, 2) { own_topics } else { plan.shape.members.last()?.1.clone() };
     let spec = plan.client(&old);
     replace(&mut spec.settings, INSTANCE, "replaced");
@@ -62,8 +63,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     }
     let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
     plan.at(at + millis(draw.of(6, &[1, 500, 3_000])), Step::Subscribe(subscribe));
-    // A fenced process cannot recover. Both processes are killed, and the old one is restarted when the faults are
-    // healed at the end of the run.
+    // The two processes share a `group.instance.id`, and the one that is fenced cannot recover. So kill both. The old
+    // process is restarted when the faults are healed at the end of the run.
     let end = plan.last_moment() + millis(6_000);
     for name in [NEW.to_owned(), old] {
         plan.at(end, Step::Kill(Role::Node(name)));
@@ -71,7 +72,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     Some(())
 }
 
-/// A member subscribes to a pattern, and a new topic that matches it is created and gets records.
+/// Makes a consumer group member subscribe to a topic pattern. Then creates a new topic that matches the pattern, and
+/// produces records to that topic.
 pub(super) fn subscribe_to_pattern(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let (name, _) = plan.member(draw)?;
     let (of, _) = plan.partition(draw, 4);
@@ -86,7 +88,8 @@ pub(super) fn subscribe_to_pattern(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     Some(())
 }
 
-/// A member pauses and resumes all partitions, seeks in one, or is closed and subscribes again.
+/// Makes a consumer group member do one of three things: pause and resume all its partitions, seek in one partition, or
+/// close and then subscribe again.
 pub(super) fn pause_seek_and_close(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let (name, topics) = plan.member(draw)?;
     let by = Many(vec![name.clone()]);

@@ -1,11 +1,11 @@
-//! Extras: optional additions to a generated scenario (a plan). They use the step types and client options that the
-//! faults and the workload of a profile do not use.
+//! Optional features (extras) of a generated scenario, such as a topic deletion. They exercise the step types and
+//! client options that the regular faults and workload never use.
 //!
-//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have their own random
-//! values, so the rest of the plan is the same without them. An extra damages no machine, and undoes its faults before
-//! the cluster must recover.
+//! One generated scenario in three gets one to three extras. Extras use separate random values, so adding them does not
+//! change the rest of the scenario. An extra never makes a machine lose data, and it undoes its faults before the final
+//! recovery period.
 //!
-//! Plans on a cluster or with settings that the caller gives have no extras.
+//! A scenario gets no extras if the user has supplied the cluster or any settings.
 
 mod clients;
 mod cluster;
@@ -135,7 +135,7 @@ impl Plan<'_> {
         draw.of(place, &self.shape.partitions)
     }
 
-    /// Three records for a partition, named `PREFIX1` to `PREFIX3`.
+    /// Three records for a partition, with the values `PREFIX1` to `PREFIX3`.
     fn records(&self, to: TopicPartition, prefix: &str) -> Produce {
         let values = Some((1..=3).map(|number| format!("{prefix}{number}")).collect());
         Produce { to: Destination(to), key: None, values, ..produce(&self.shape, 0, 0) }
@@ -164,7 +164,8 @@ fn require(condition: bool) -> Option<()> {
     condition.then_some(())
 }
 
-/// A trigger that runs its steps some time after a condition holds.
+/// Returns a `when` step that waits until `condition` is true, then waits for the duration `after`, and then runs
+/// `steps`.
 fn when(condition: Condition, after: Micros, steps: Vec<Step>) -> Step {
     let after = (after > Micros::ZERO).then_some(Span(after));
     Step::When(When { condition, within: Some(Span(WAIT)), after, steps })

@@ -40,7 +40,7 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
 
 /// A topic gets one more partition, and that partition gets records.
 pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
-    // A custom assignor with a fixed table would give the new partition to no member.
+    // Skip scenarios with a custom assignor. Its fixed assignment would not give the new partition to any member.
     require(plan.cluster.clients.0.iter().all(|(_, spec)| spec.assignor.is_none()))?;
     let (of, replicas) = plan.partition(draw, 3);
     let topic = of.topic.to_string();
@@ -74,8 +74,8 @@ pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     Some(())
 }
 
-/// One replica is down until it has left the ISR, and restarts when all other replicas are killed. An operator then
-/// triggers an unclean leader election.
+/// Kills one replica and keeps it down until it has left the ISR. Then restarts that replica and kills all other
+/// replicas. An operator then triggers an unclean leader election.
 pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::ElectLeaders, 1))?;
     let (of, replicas) = plan.partition(draw, 3);

@@ -36,8 +36,8 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
 pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
-    // Every generated scenario with transactions has the transactional id `a`. The run does not fail if the
-    // ListTransactions response differs from what this step expects.
+    // Every generated scenario with transactions has the transactional id `a`. The `ListTransactions` step needs an
+    // expected response, but a generated scenario does not fail if the actual response differs.
     let tools = [
         Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
         Step::DescribeTransaction("a".to_owned()),
@@ -47,9 +47,9 @@ pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()
     Some(())
 }
 
-/// Kills a producer during a transaction, and has an operator abort that transaction before it times out. This producer
-/// writes to a separate topic, because aborting part of another producer's transaction would break atomicity if that
-/// producer later commits.
+/// Kills a producer during a transaction. An operator then aborts that transaction before it times out. The killed
+/// producer writes to a topic of its own, so that the operator cannot abort part of another producer's transaction.
+/// Such an abort would break atomicity if the other producer later commits.
 pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const PRODUCER: &str = "producer-7";
     const TOPIC: &str = "abandoned";

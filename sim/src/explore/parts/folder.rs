@@ -49,7 +49,8 @@ impl Sum {
         Ok(sum)
     }
 
-    /// Formats the numbers of the unfinished search parts as job schedulers accept them: `3,7-9`.
+    /// Formats the numbers of the unfinished parts of a split `trial explore` run, in the syntax of job schedulers:
+    /// `3,7-9`.
     pub fn missing_in_words(&self) -> String {
         let missing: Vec<u64> = self.missing.iter().copied().collect();
         let ranges = missing.chunk_by(|one, next| one + 1 == *next).map(|range| match range {

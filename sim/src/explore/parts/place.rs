@@ -1,8 +1,9 @@
-//! Determines which part of a search a process runs, from the command line or from a job scheduler's variables.
+//! Determines which part of a split `trial explore` run this process executes. The part number comes from the command
+//! line or from the environment variables of a job scheduler.
 
 use std::fmt;
 
-/// The maximum number of parts of a search.
+/// The maximum number of parts into which a `trial explore` run can be split.
 pub(super) const MOST_PARTS: u64 = 100_000;
 
 /// One part of a random search whose seeds are split across processes.
@@ -28,8 +29,8 @@ const SCHEDULERS: [Scheduler; 3] = [
         variable: "JOB_COMPLETION_INDEX",
         number: |index, _| index.saturating_add(1),
     },
-    // The task ids of a Slurm job array may start at 0 or 1. To support both, id 0 runs the last part of the search.
-    // Subtracting the array's lowest id would not work, because a resubmitted task forms a new array.
+    // The task ids of a Slurm job array may start at 0 or 1. To support both, task 0 runs the last part, and task n
+    // runs part n. Subtracting the lowest id of the array would not work, because a resubmitted task forms a new array.
     Scheduler {
         name: "a Slurm array",
         variable: "SLURM_ARRAY_TASK_ID",
@@ -39,7 +40,7 @@ const SCHEDULERS: [Scheduler; 3] = [
 ];
 
 impl Part {
-    /// The single part of a search that is not split.
+    /// The only part of a `trial explore` run that is not split.
     pub const WHOLE: Part = Part { number: 1, of: 1 };
 
     /// Parses `3/100` or `auto/100`. For `auto`, the part number comes from a scheduler variable in `environment`.
@@ -82,12 +83,13 @@ impl Part {
         }
     }
 
-    /// Returns how many trials this part of a split search runs if the whole search has `trials` trials.
+    /// Returns how many test runs belong to this part, if all parts together have `trials` runs.
     pub fn share_of(self, trials: u64) -> u64 {
         trials.saturating_sub(self.number - 1).div_ceil(self.of)
     }
 
-    /// Maps the index of a trial within this part to its index in the whole search. Both start at 0.
+    /// A series of random test runs can be split into parts. Converts the index of a run within this part to its index
+    /// in the whole series. Both indexes start at 0.
     pub fn in_whole(self, index: u64) -> u64 {
         index * self.of + (self.number - 1)
     }

@@ -1,4 +1,5 @@
-//! The parameters that all parts of a search share. Parts that differ in any of them cannot be added up.
+//! The parameters that all parts of a split `trial explore` run share. The results of two parts can be combined only if
+//! all these parameters are equal.
 
 use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::trial::Question;
@@ -12,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// because different builds can have the same version.
 pub(super) const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
 
-/// The parameters of a search.
+/// The options of a `trial explore` run that is split into parts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Search {
     era: String,
@@ -31,7 +32,8 @@ pub struct Search {
 }
 
 impl Search {
-    /// Creates a search that starts at `seed`. `trials` limits the whole search, and `during` limits each part.
+    /// Creates the parameters of a `trial explore` run that starts at `seed`. `trials` limits the total number of test
+    /// runs, and `during` limits the running time of each part.
     pub fn of(
         question: &Question,
         seed: u64,
@@ -56,7 +58,7 @@ impl Search {
         }
     }
 
-    /// Returns the parameters of the trials of this search.
+    /// Returns the parameters from which the random test runs of this `trial explore` command are generated.
     ///
     /// # Errors
     /// If the search names a release, rule, profile or property that this build does not know.
@@ -70,7 +72,8 @@ impl Search {
         Ok(Question { ground: BaseCluster { cluster, set: self.set.clone() }, ..question })
     }
 
-    /// Returns the first option in which two searches differ: its value in this search and its value in `other`.
+    /// Finds the first command-line option in which two `trial explore` runs differ. Returns the option as given for
+    /// `self` and as given for `other`.
     pub(super) fn difference(&self, other: &Search) -> Option<(String, String)> {
         self.terms().into_iter().zip(other.terms()).find(|(own, other)| own != other)
     }
