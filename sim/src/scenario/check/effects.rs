@@ -1,9 +1,9 @@
-//! Finds steps that cannot have an effect, as far as that is known before a run. Such a scenario would pass without
-//! testing anything.
+//! Finds scenario steps that cannot have an effect, as far as that is known before a run. A scenario with such steps
+//! would pass without testing anything.
 //!
-//! Time must pass after the last step that does something. Each verb checks its other requirements in `Verb::effect`:
-//! an API whose messages are held must exist in a release listed in `verdicts`, a fault that is ended must have been
-//! injected, and group members must subscribe at some point.
+//! Virtual time must pass after the last step that performs an action. Each kind of step checks its other requirements
+//! in `Verb::effect`. If a step holds the messages of an API, that API must exist in a release listed in `verdicts`. If
+//! a step ends a fault, the fault must have been injected. Members of a consumer group must subscribe at some point.
 //!
 //! `may_miss` next to a step allows it to have no effect. Steps that turn out to have no effect during a run are
 //! reported by the `run` module. Two things are never allowed, because Kafka rejects them: assigning partitions to a
@@ -27,8 +27,9 @@ use std::collections::BTreeSet;
 pub const ALLOW: &str =
     "if the step is meant to have no effect, add `\"allow_no_effect\": true` next to the verb";
 
-/// Checks that every step can have an effect in the releases listed in `verdicts`. A step without effect is accepted if
-/// the scenario file expects a property violation and the run produces that violation.
+/// Checks that every scenario step can have an effect in the Kafka releases listed in `verdicts`. There is one
+/// exception: a step without effect is accepted if the scenario file expects a property violation and the run produces
+/// that violation.
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
     let whole = EffectContext::of(scenario, names, eras);
     check_subscribe_or_assign(&whole)?;
@@ -39,7 +40,8 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
     }
 }
 
-/// Returns the first scenario step that cannot have an effect and is not allowed to have none (`may_miss`).
+/// Returns the first scenario step that cannot have an effect. Steps that are marked with `may_miss`, which allows a
+/// step to have no effect, are ignored.
 pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
     if may_miss(scenario) {
         return None;
@@ -53,8 +55,8 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
 }
 
 fn gets_its_violation(scenario: &Scenario) -> bool {
-    // This call cannot recurse. Validation looks for steps without effect only in a scenario that has source text, and
-    // `ValidScenario::of` creates a scenario without source text.
+    // This call cannot cause endless recursion. The check for steps without effect runs only on a scenario that has
+    // source text, and `ValidScenario::of` creates a scenario that has none.
     let ready = ValidScenario::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }

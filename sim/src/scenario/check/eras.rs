@@ -1,5 +1,5 @@
-//! Resolves the Kafka releases that a scenario names for its expected results and its nodes, and applies its overrides
-//! of release-dependent rules.
+//! Parses the Kafka releases that a scenario file names, for its expected results and for single nodes. Also applies
+//! the file's overrides of release-dependent rules.
 
 use crate::scenario::cluster::ControllerKind;
 use crate::scenario::file::Scenario;
@@ -62,8 +62,9 @@ pub fn can_run() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied()
 }
 
-/// Returns the Kafka releases that support ZooKeeper. Trial's catalogue of known Kafka bugs runs its replication and
-/// client bugs in these releases. A test that uses Trial as a library and names no release runs in the newest of them.
+/// Returns the Kafka releases that support ZooKeeper. Trial has a catalogue of known Kafka bugs, and tests the
+/// replication and client bugs of that catalogue in these releases. The newest of these releases is also the default
+/// for tests that use Trial as a library.
 pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied().filter(|release| Era::of(*release).has_zookeeper())
 }
@@ -177,11 +178,12 @@ pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     all.max_by_key(|(name, _)| since(name)).map(|(_, why)| why.as_str())
 }
 
-/// Looks up the entry for a Kafka release in a per-release table of a scenario file. Tries the release itself, then the
-/// narrowest range that contains it (`2.7.0..3.2`), then the key `else`.
+/// Looks up a Kafka release in a scenario file's map from release to value. Tries the release itself as the key, then
+/// the narrowest range that contains the release (such as `2.7.0..3.2`), then the key `else`.
 pub fn own<'a, T>(table: &'a Table<T>, era: &Era) -> Option<&'a T> {
     let release = |name: &str| Era::parse(name).ok().map(|era| era.release);
-    // If an exact release and a release line both match, the more specific key wins: `2.8.2` over `2.8`.
+    // If a Kafka release matches two keys, its exact version (`2.8.2`) and its release line (`2.8`), use the exact
+    // version.
     let own = table.0.iter().filter(|(name, _)| release(name) == Some(era.release));
     let own = own.max_by_key(|(name, _)| name.len());
     let in_range = || {

@@ -158,8 +158,8 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     let all = brokers.chain(clients).chain(topics);
     let rest = |known: &str| name.strip_prefix(known).and_then(|rest| rest.strip_prefix('.'));
     let named = all.filter_map(|(known, target)| Some((known.len(), target, rest(&known)?)));
-    // If the whole text is a known setting name, do not split it: a topic name may equal the first part of a setting
-    // name.
+    // If the whole text is the name of a Kafka setting, do not split it into a target and a setting. A topic could have
+    // the same name as the first word of a setting.
     let is_setting = ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, name).is_some());
     match named.max_by_key(|(length, ..)| *length) {
         Some((_, target, setting)) if !is_setting => (target, setting),
@@ -167,9 +167,9 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     }
 }
 
-/// Returns the config kinds (broker, topic, producer, consumer) for which Trial models this setting, or all of `kinds`
-/// if Trial models the setting for none. For example, `compression.type` selects only producers, although brokers and
-/// topics also have it.
+/// Returns the config kinds in `kinds` (broker, topic, producer, consumer) for which Trial models this setting. If
+/// Trial models the setting for none of them, returns all of `kinds`. For example, brokers, topics and producers all
+/// have `compression.type`, but Trial models it only for producers.
 fn affected_kinds(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
     let effective = kinds.iter().copied().filter(|kind| config::has_an_effect(*kind, setting));
     let effective: Vec<ConfigKind> = effective.collect();
@@ -226,7 +226,8 @@ fn problem(
             let nodes = names.brokers.iter().map(|broker| broker.name.as_str());
             let nodes = nodes.chain(names.clients.iter().map(|client| client.name.as_str()));
             let owners: Vec<&str> = nodes.chain(names.topics.keys().map(String::as_str)).collect();
-            // The setting name may be valid, and only its prefix (a broker, client or topic name) misspelled.
+            // The name of the setting may be valid. The mistake may be only in the prefix, which names a broker, a
+            // client or a topic.
             let owner = name.split_once('.').filter(|(_, rest)| is_known(rest)).map(|(owner, _)| owner);
             let kinds = ConfigKind::ALL.into_iter();
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());
@@ -334,8 +335,8 @@ fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) 
     Ok(())
 }
 
-/// Removes the `acks` key from each `produce` step whose producer has a different `acks` value after the command-line
-/// overrides (`--set`) are applied.
+/// After `--set` has changed the `acks` setting of a producer, a `produce` step of that producer may still give the old
+/// value. Removes the `acks` key from such steps.
 fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
     for (index, step) in steps.iter_mut().enumerate() {
         let path = path.index(index);

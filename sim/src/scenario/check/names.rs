@@ -65,7 +65,7 @@ pub struct Client {
 pub struct Doers(BTreeMap<String, String>);
 
 impl Doers {
-    /// Records that the client `doer` performs the step at `path`.
+    /// Stores `doer` as the name of the client that performs the scenario step at `path`.
     pub(in crate::scenario) fn add(&mut self, path: &Path, doer: String) {
         self.0.insert(path.to_string(), doer);
     }
@@ -116,7 +116,8 @@ impl Names {
     /// # Errors
     /// The first name that is defined twice, or the first invalid client.
     pub fn of(scenario: &Scenario) -> Result<Names, Found> {
-        // An unparsable value is ignored here and rejected later, when the settings are validated.
+        // If one of these settings cannot be parsed, ignore it here. The validation of settings reports the error
+        // later.
         let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
         let mut names = Names {
             consumers: scenario.cluster.consumers.clone(),

@@ -1,4 +1,5 @@
-//! Notes for the author of a scenario: parts of the file that have no effect, and defaults that Trial has chosen.
+//! Informational messages (notes) for the author of a scenario. They point out parts of the file that have no effect,
+//! and defaults that Trial has chosen.
 //!
 //! Notes are not errors. They are computed on demand, so that they do not slow down runs of randomly generated
 //! scenarios.
@@ -31,7 +32,7 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
     "unclean.leader.election.interval.ms",
 ];
 
-/// Broker settings that Trial reads from `cluster.settings` only.
+/// Broker settings that Trial reads only from `cluster.settings`, and not from the entry of a single broker.
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
 
 impl ValidScenario {
@@ -86,8 +87,9 @@ impl ValidScenario {
         others.into_iter().chain(of_plugins).collect()
     }
 
-    /// Returns a note if `offsets.load.buffer.size` is set but has no effect. It matters only in releases whose load
-    /// buffer cannot grow (rule `load-buffer`).
+    /// Returns a message for the scenario's author if `offsets.load.buffer.size` is set but has no effect. The setting
+    /// has an effect only in Kafka releases that cannot grow the offset load buffer (see the release-dependent rule
+    /// `load-buffer`).
     fn unused_load_buffer(&self, eras: &[Era]) -> Option<String> {
         const BUFFER: &str = "offsets.load.buffer.size";
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
@@ -110,7 +112,8 @@ impl ValidScenario {
         brokers.find(|(_, own)| differs(own.get(setting))).map(|(name, _)| name.as_str())
     }
 
-    /// Returns a note for the author about each KRaft-only key in a scenario file whose runs all use ZooKeeper.
+    /// Returns a message for the scenario's author about each KRaft-only key in the file, if all runs of the file use
+    /// ZooKeeper.
     fn quorum_keys_with_zookeeper(&self) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let keys = [
@@ -131,16 +134,17 @@ impl ValidScenario {
         keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
     }
 
-    /// Returns notes for the author of a scenario whose KRaft controllers are separate nodes. The notes name the keys
-    /// that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if no run of
-    /// the scenario file uses ZooKeeper.
+    /// Returns messages for the author of a scenario whose KRaft controllers are separate nodes. The messages list the
+    /// keys that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if no
+    /// run of the scenario file uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();
         if cluster.controllers.clone().unwrap_or_default().apart() != self.names.controllers {
             let names = self.names.controllers.join(", ");
             notes.push(format!(
-                "the controllers are {names}, because brokers use the default controller ids from 101 on"
+                "the controllers are {names}, because brokers already have some of the default \
+                     controller ids, which start at 101"
             ));
         }
         if always && let Some(broker) = &cluster.controller_at {
@@ -160,8 +164,9 @@ impl ValidScenario {
         notes
     }
 
-    /// With eligible leader replicas the first controller writes its `min.insync.replicas` as the dynamic default of
-    /// the cluster, which takes precedence over the static value of each broker (KIP-966).
+    /// Returns a message for the scenario's author if a broker's own `min.insync.replicas` has no effect. With eligible
+    /// leader replicas (KIP-966), the first controller writes its own `min.insync.replicas` as the cluster-wide dynamic
+    /// default. That default takes precedence over the static value of each broker.
     fn overridden_min_isr(&self, era: &Era) -> Option<String> {
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
         let first = match scenario.cluster.controllers {

@@ -23,7 +23,8 @@ use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 
-/// Sorts the entries of the scenario into their canonical order.
+/// Sorts the entries of the scenario's JSON objects into a fixed order, so that a run does not depend on the order of
+/// the keys in the file.
 pub fn settle(scenario: &mut Scenario) {
     topics(&mut scenario.cluster.topics);
     clients(&mut scenario.cluster.clients);
@@ -131,8 +132,8 @@ mod tests {
         format!("{:?} {topics:?} {:?}", eras.collect::<Vec<_>>(), ready.verdict(first_era(ready)))
     }
 
-    /// Runs the scenario, and returns the run's hash, event count and result, and the events listed in `sees` that did
-    /// not occur.
+    /// Runs the scenario. Returns the hash of the run, its number of events, and its violations and losses. Also
+    /// returns the events that the file requires (`sees`) but that did not occur.
     fn outcome(ready: &ValidScenario) -> (u64, u64, Verdict, Vec<String>) {
         let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
         (result.hash, result.events, result.verdict, result.unseen)

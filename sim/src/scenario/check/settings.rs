@@ -24,8 +24,8 @@ pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
     settings.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect()
 }
 
-/// Returns a broker's settings in a release, without those that belong only to the other cluster type (ZooKeeper or
-/// KRaft).
+/// Returns a broker's settings for a run in one Kafka release. ZooKeeper-only settings are omitted if the run uses
+/// KRaft, and KRaft-only settings if it uses ZooKeeper.
 pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, String)> {
     let mut settings = all_of_broker(scenario, broker);
     settings.retain(|(name, _)| !is_of_others(scenario, era, name));
@@ -44,9 +44,9 @@ pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)>
 /// Builds broker configs and caches the last one, because a cluster can have a hundred brokers with identical settings.
 #[derive(Default)]
 pub(in crate::scenario) struct BrokerConfigs {
-    /// The settings from which the cached config was built.
+    /// The broker settings from which the cached config (`last`) was built.
     given: Vec<(String, String)>,
-    /// The release and the config of the previous broker.
+    /// The most recently built broker config, and the Kafka release that it was built for.
     last: Option<(Era, BrokerConfig)>,
 }
 
@@ -61,7 +61,8 @@ impl BrokerConfigs {
     ) -> Result<BrokerConfig, ConfigError> {
         let mut settings = of_broker(scenario, era, name);
         if Controllers::id(name).is_some() {
-            // A controller has its own id, and ignores settings that exist only in the brokers' release.
+            // A KRaft controller has its own node id. It may also run a different Kafka release than the brokers, and
+            // then ignores the settings that only the brokers' release has.
             let is_known = |name: &str| config::default_of(ConfigKind::Broker, era, name).is_some();
             settings.retain(|(name, _)| name != "broker.id" && is_known(name));
         }
@@ -170,8 +171,8 @@ fn left_out(settings: &Table<Setting>) -> Result<(), (&'static str, Problem)> {
     Ok(())
 }
 
-/// Describes the broker settings that have no effect in this release, because they belong to the other cluster type
-/// (ZooKeeper or KRaft).
+/// Describes the broker settings that have no effect in this Kafka release: ZooKeeper settings if the run uses KRaft,
+/// and KRaft settings if it uses ZooKeeper.
 pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
     let all = names.brokers.iter().flat_map(|broker| all_of_broker(scenario, &broker.name));
     let is_ignored = |name: &str| {
@@ -182,7 +183,8 @@ pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
     others.map(|(name, _)| with_counterpart(&name, era, has_quorum(scenario, era))).collect()
 }
 
-/// Describes a setting that has no effect in a release, and names its equivalent for the cluster type if there is one.
+/// Describes a setting that has no effect in a Kafka release. If the cluster type of the run (ZooKeeper or KRaft) has
+/// an equivalent setting, the description names that setting.
 fn with_counterpart(name: &str, era: &Era, has_quorum: bool) -> String {
     let control_plane = if has_quorum { "KRaft" } else { "ZooKeeper" };
     match config::counterpart(name) {

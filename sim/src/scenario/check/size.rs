@@ -24,8 +24,8 @@ pub struct Size {
     bytes: u64,
 }
 
-/// Returns the name of a group member's heartbeat or auto-commit interval if it is 0. Kafka accepts 0, but the consumer
-/// then busy-loops.
+/// Returns the name of the setting if a group member's heartbeat interval or auto-commit interval is 0. Kafka accepts
+/// 0, but the consumer then busy-loops.
 fn zero_interval(settings: &Table<Setting>) -> Option<&'static str> {
     let given = |name: &str| settings.get(name).map(|Setting(value)| value.trim());
     let is_zero = |name: &&str| given(name).is_some_and(|value| value.parse::<u64>() == Ok(0));

@@ -48,8 +48,8 @@ pub struct ValidScenario {
     /// The Kafka releases for which the file gives an expected result (`verdicts`), in order, with the overrides of
     /// release-dependent rules applied.
     pub eras: Vec<Era>,
-    /// The Kafka release that the caller requested, with all overrides of release-dependent behaviour applied (those of
-    /// the scenario file and those of the caller).
+    /// The Kafka release that the caller requested. The overrides of release-dependent behaviour from the scenario file
+    /// and from the caller are already applied.
     pub asked: Option<Era>,
     /// The `--set` overrides, as `name=value`. If there are any, the file's expected results do not apply to the run.
     pub set: Vec<String>,
@@ -168,8 +168,9 @@ pub fn validate_with(
     }
     let set = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let is_changed = !given.is_empty() || !overrides.is_empty();
-    // A file that covers both ZooKeeper and KRaft has settings for both, so some are unused in every release. Report
-    // those unused settings only for the release whose run is printed.
+    // A scenario file that runs with both ZooKeeper and KRaft has settings for both, so every Kafka release leaves some
+    // of the settings unused. Report such settings for one release only: the requested release, or else the file's
+    // default release.
     if let Some(told) = asked.as_ref().or(known.first()) {
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
@@ -177,8 +178,8 @@ pub fn validate_with(
     Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
-/// Recounts the partitions of topics and validates the scenario again, if `--set` has changed the defaults for new
-/// topics.
+/// If `--set` has changed the defaults for new topics, recomputes the partition count of each topic and validates the
+/// scenario again.
 fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     let counted = Names::of(changed)?;
     if counted.topic_defaults == names.topic_defaults {
@@ -226,8 +227,9 @@ fn client_names(scenario: &Scenario) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that all brokers write the same message format in a run of `era`, because logs are compared byte by byte.
-/// Clients may differ: their records are converted.
+/// Checks that all brokers write the same message format in a run of the release `era`. This is required because Trial
+/// compares the logs of replicas byte by byte. Clients may use another message format, because their records are
+/// converted.
 fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     let format = |name: &str| MessageFormat::of(&eras::of_node(scenario, era, name));
     let nodes: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
@@ -244,7 +246,8 @@ fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(
     Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)))
 }
 
-/// Returns the names of all events that a scenario file can require to occur (`sees`).
+/// Returns all event names that are valid in a scenario's `sees` key, which lists the events that must occur in the
+/// run.
 pub fn note_names() -> impl Iterator<Item = &'static str> {
     let all = [
         ReplicaNote::NAMES,
@@ -318,7 +321,8 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
                 }
                 Some(_) => {}
             }
-            // A scenario file's expected result for one release may give the number of lost batches only once.
+            // In the list of records that a scenario expects to lose (`loses`), only one entry may be a count of
+            // batches.
             if !lost.insert(if batches.is_some() { "batches" } else { value }) {
                 return Err((path, Problem::new(format!("`{value}` appears twice"))));
             }
@@ -438,7 +442,8 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         return Ok(());
     }
     let with_defaults = names.with_defaults(spec);
-    // The invalid number may come from `cluster.settings` instead of the topic's entry.
+    // An invalid partition count or replication factor may be a default from `cluster.settings`, and not a value in the
+    // topic's own entry. The error then says so.
     let explained = |problem: Problem, is_own: bool, setting: &str| match is_own {
         true => problem,
         false => problem.help(format!(

@@ -34,7 +34,7 @@ pub struct Cluster<'a> {
 /// Checks that the cluster uses ZooKeeper.
 ///
 /// # Errors
-/// If the cluster uses KRaft. `instead` is the help line that names an alternative.
+/// If the cluster uses KRaft. The error's help line is `instead`, which tells the user what to use instead.
 pub fn needs_zookeeper(cluster: &Cluster<'_>, instead: &str) -> Result<(), Problem> {
     let Cluster { era, has_quorum, word } = cluster;
     if !has_quorum {
@@ -48,7 +48,7 @@ pub fn needs_zookeeper(cluster: &Cluster<'_>, instead: &str) -> Result<(), Probl
 /// Checks that the cluster uses KRaft.
 ///
 /// # Errors
-/// If the cluster uses ZooKeeper. `instead` is the help line that names an alternative.
+/// If the cluster uses ZooKeeper. The error's help line is `instead`, which tells the user what to use instead.
 pub fn needs_quorum(cluster: &Cluster<'_>, instead: &str) -> Result<(), Problem> {
     let Cluster { era, has_quorum, word } = cluster;
     if *has_quorum {
@@ -224,8 +224,8 @@ fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> Result<(), F
     Ok(())
 }
 
-/// Returns whether a broker setting belongs to the other cluster type (ZooKeeper or KRaft): this release does not have
-/// the setting, but a release listed in the file's `verdicts` does.
+/// Returns whether a broker setting belongs only to the cluster type (ZooKeeper or KRaft) that this run does not use.
+/// That is so if the release `era` does not have the setting, but another release listed in the file's `verdicts` does.
 pub fn is_of_others(scenario: &Scenario, era: &Era, name: &str) -> bool {
     let is_known = |era: &Era| config::default_of(ConfigKind::Broker, era, name).is_some();
     config::counterpart(name).is_some()

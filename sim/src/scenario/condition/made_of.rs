@@ -82,7 +82,7 @@ impl Claim<Box<Condition>> for claim::Not {
     }
 }
 
-/// Returns the conditions of an `in_era` table that apply to the release of the run.
+/// Returns the conditions that an `in_era` map (from Kafka release to conditions) gives for the release of this run.
 fn of_era<'a>(table: &'a Table<Many<Condition>>, watch: &Watch<'_>) -> &'a [Condition] {
     own(table, watch.era).map_or(&[], |all| &all.0)
 }

@@ -74,8 +74,8 @@ impl Claim<WaitIs> for claim::Waited {
     }
 }
 
-/// Returns the metric names of a broker or a KRaft controller. The role `controller` can refer to either kind of node,
-/// so it has the metrics of both.
+/// Returns the names of the metrics that a broker or a KRaft controller reports. The role `controller` can refer to
+/// either kind of node, so the metric names of both kinds are returned for that role.
 fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
     let has_quorum = !names.controllers.is_empty();
     match whom {

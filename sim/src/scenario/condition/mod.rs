@@ -40,8 +40,8 @@ pub(in crate::scenario) trait Claim<Argument> {
     /// Checks that everything the condition refers to exists.
     fn check(argument: &Argument, names: &Names, path: &Path) -> Result<(), Found>;
 
-    /// Checks that the release and the cluster type (ZooKeeper or KRaft) support the condition. The error names an
-    /// alternative.
+    /// Checks that the Kafka release and the cluster type (ZooKeeper or KRaft) support the condition. If they do not,
+    /// the error message suggests what to use instead.
     fn exists(_: &Argument, _: &Cluster<'_>) -> Result<(), Problem> {
         Ok(())
     }
@@ -133,8 +133,8 @@ conditions! {
     /// The set of eligible leader replicas `of` a partition `is` exactly the given brokers. They may become leader
     /// although they are not in the ISR. Requires 4.0 or later.
     Elr(ElrIs) = "elr";
-    /// The active controller `is` the given node, and that node knows it. It is a broker with ZooKeeper, and a quorum
-    /// member with KRaft.
+    /// The active controller `is` the given node, and that node knows that it is the controller. With ZooKeeper the
+    /// node is a broker, and with KRaft it is a member of the quorum.
     Controller(ControllerIs) = "controller";
     /// The KRaft quorum has the given `leader`, `epoch` or `voters`, according to its leader.
     Quorum(QuorumIs) = "quorum";
@@ -142,8 +142,8 @@ conditions! {
     Fenced(Role) = "fenced";
     /// The metadata `of` a partition has exactly the given `leader`, epochs, `version` or ordered `isr`.
     State(StateIs) = "state";
-    /// The ZooKeeper session of the broker `node` `is` `there` or `gone`. With KRaft, `there` means that the broker is
-    /// unfenced.
+    /// Checks the ZooKeeper session of the broker `node`. The value of `is` is `there` (the session exists) or `gone`.
+    /// With KRaft, `there` means that the broker is unfenced.
     SessionOf(SessionIs) = "session_of";
     /// A node's process is running, and is not hanging during shutdown. Takes a node or a role.
     Alive(Role) = "alive";
@@ -168,17 +168,19 @@ conditions! {
     Any(Vec<Condition>) = "any";
     /// The given condition does not hold.
     Not(Box<Condition>) = "not";
-    /// Selects conditions by the release of the run. Takes a map from release (or `else`) to a condition or a list of
-    /// conditions. It holds in a release that matches no key.
+    /// Chooses the conditions according to the Kafka release of the run. Takes a map from release (or `else`) to a
+    /// condition or a list of conditions. If the release matches no key, `in_era` holds.
     InEra(Table<Many<Condition>>) = "in_era";
 }
 
 written!(Condition);
 
 impl Condition {
-    /// Returns which parts of the simulated cluster's state the condition reads, so that it is evaluated again only
-    /// when one of them changes. Returns `None` if the simulator does not count the changes to one of those parts
-    /// (`World::version`). The condition is then evaluated after every event, which is always correct.
+    /// Returns which parts of the simulated cluster's state the condition reads. The condition needs to be evaluated
+    /// again only when one of those parts changes.
+    ///
+    /// Returns `None` if the condition reads a part whose changes the simulator does not count (`World::version`). Such
+    /// a condition is evaluated after every event, which is always correct.
     pub(in crate::scenario) fn looks_at(&self) -> Option<LooksAt> {
         match self {
             Condition::Acked(_) | Condition::Failed(_) => Some(LooksAt { answers: true, ..LooksAt::ROLES }),
@@ -198,8 +200,8 @@ impl Condition {
     /// its entry for the release.
     pub fn in_era(&self, era: &Era) -> Vec<Condition> {
         let every = |all: &[Condition]| all.iter().flat_map(|one| one.in_era(era)).collect::<Vec<_>>();
-        // Inside `any` and `not`, the conditions that a per-release condition (`in_era`) selects must count as one
-        // condition, so wrap them in `all`.
+        // An `in_era` condition may select several conditions for this Kafka release. Inside `any` and `not` they must
+        // count as one condition, so wrap them in `all`.
         let one = |one: &Condition| match <[Condition; 1]>::try_from(one.in_era(era)) {
             Ok([own]) => own,
             Err(all) => Condition::All(all),

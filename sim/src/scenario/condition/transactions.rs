@@ -178,8 +178,8 @@ impl TransactionStateWord {
     }
 }
 
-/// Returns the state of a transactional id: that of its last record below the high watermark, on the leader of its
-/// `__transaction_state` partition.
+/// Returns the transaction state of a transactional id. The state is read from the leader of the id's
+/// `__transaction_state` partition, from the id's last record below the high watermark.
 fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
     let look = watch.look();
     let all = watch.world.nodes.control_plane().partitions();

@@ -319,8 +319,9 @@ pub struct TopicSpec {
 }
 
 impl TopicSpec {
-    /// Reads a topic from the entries of a JSON object. Each key that does not describe partitions or replicas is first
-    /// passed to the callback `other`, which returns whether it read the value. All remaining keys are topic settings.
+    /// Reads a topic from the entries of a JSON object. The keys that describe partitions and replicas are read here.
+    /// Every other key is offered to the callback `other`, which returns true if it has read the key's value. Keys that
+    /// the callback does not read are topic settings.
     pub fn read<'de, A: MapAccess<'de>>(
         map: &mut A,
         mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -331,7 +332,8 @@ impl TopicSpec {
                 "assignment" => tagged::once(&mut spec.assignment, &key, map)?,
                 "partitions" => tagged::once(&mut spec.partitions, &key, map)?,
                 "replication-factor" => tagged::once(&mut spec.replication_factor, &key, map)?,
-                // A `settings` key in a topic is a likely mistake, because broker settings are nested under that key.
+                // Users may nest a topic's settings under a `settings` key by mistake, because that is how broker
+                // settings are written. Give a specific error for that.
                 "settings" => {
                     let how = "topic settings are not nested; write them next to `partitions`: \"min.insync.replicas\": 2";
                     return Err(A::Error::custom(how));

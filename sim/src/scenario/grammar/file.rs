@@ -50,8 +50,8 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "is_default")]
     pub ties: Ties,
     /// Whether each process starts with random timer offsets, as in a cluster that has been up for a long time. This
-    /// key applies only to a run with the file's own seed. A run with any other seed except 0 always has random
-    /// offsets.
+    /// key applies only to a run with the seed that this file gives, or with seed 0. A run with any other seed always
+    /// has random offsets.
     #[serde(default, skip_serializing_if = "is_default")]
     pub phases: Phases,
     /// If true, every step is allowed to have no effect. Generated scenarios set this.
@@ -65,8 +65,8 @@ pub struct Scenario {
     pub in_force: Vec<String>,
     /// The steps to execute, in order.
     pub steps: Vec<Step>,
-    /// Variations of the scenario with other settings, rule overrides or releases. Each variation is also run, and a
-    /// table shows which properties it still violates.
+    /// Variations of the scenario with other settings, other overrides of release-dependent rules, or other Kafka
+    /// releases. Each variation is also run, and a table shows which correctness properties each variation violates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub what_if: Vec<WhatIf>,
     /// Events that must occur in the printed run. Each is given by the name under which nodes report it, such as
@@ -77,8 +77,8 @@ pub struct Scenario {
     /// violation or a loss, else the newest release.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
-    /// The Kafka releases for which the full output of the run is kept as a test snapshot. Default: the release whose
-    /// run is printed. An empty list keeps no snapshot.
+    /// The Kafka releases for which Trial's own tests store the full output of the run as a snapshot. Default: the
+    /// release that is run when the user names none. With an empty list, no snapshot is stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace: Option<Vec<String>>,
     /// The expected result for each Kafka release. A release line such as `2.8` means its last patch release.
@@ -88,8 +88,8 @@ pub struct Scenario {
     pub not_since: Table<String>,
 }
 
-/// Serializes overrides of release-dependent rules under the rules' original names. The text of a generated scenario,
-/// and its hash, are then the same whether or not the caller used an alias.
+/// Serializes overrides of release-dependent rules with each rule's original name, never its alias. A generated
+/// scenario then has the same text and the same hash, whichever name the caller used.
 fn with_original_names<S: Serializer>(rules: &Table<String>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(rules.0.iter().map(|(rule, value)| (original_name(rule), value)))
 }
@@ -106,11 +106,12 @@ pub enum Ties {
     Drawn,
 }
 
-/// How far each process is into its timeouts and periodic tasks (pings, checks, checkpoints) when the scenario starts.
+/// The initial state of each process's timers: how much of each timeout and periodic interval (pings, checks,
+/// checkpoints) has already elapsed when the scenario starts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
 pub enum Phases {
-    /// Timers are as in a cluster that has just started, in every run.
+    /// With every seed, timers start as in a cluster that has just started.
     #[default]
     Fixed,
     /// Timers have random offsets that depend on the seed, as in a cluster that has been up for a long time. Seed 0
@@ -123,8 +124,8 @@ pub enum Phases {
 pub struct Verdict {
     /// All violated properties, in the order of their first violation.
     pub violates: Vec<String>,
-    /// All acknowledged records that are lost. Records with generated values have no names, so one entry gives the
-    /// number of their lost batches ([`Batches`]).
+    /// All acknowledged records that are lost, each identified by its value. Records with generated values are not
+    /// listed individually: one entry gives the number of their lost batches ([`Batches`]).
     pub loses: Vec<String>,
     /// The setting or fault under which Kafka allows this loss of records. Any other loss breaks a guarantee of Kafka.
     pub by: Option<DeclaredLoss>,
@@ -143,7 +144,8 @@ pub enum DeclaredLoss {
     /// The producer waited only for the leader's acknowledgement.
     #[serde(rename = "acks=1")]
     AcksLeader,
-    /// At least `min.insync.replicas` machines lost their page cache or their disk.
+    /// At least `min.insync.replicas` machines lost their page cache or their disk. Kafka may then lose acknowledged
+    /// records.
     #[serde(rename = "power-loss")]
     PowerLoss,
 }
@@ -173,8 +175,8 @@ impl DeclaredLoss {
     }
 }
 
-/// An entry in a result's list of lost records (`loses`) that counts the lost batches of generated records: `"19
-/// batches"`, or `"batches"` for any number.
+/// An entry such as `"19 batches"` in a list of lost records (`loses`). It counts the lost batches whose records have
+/// generated values. `"batches"` without a number matches any count.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Batches {
     /// Exactly this many batches are lost, at least one.
@@ -184,7 +186,8 @@ pub enum Batches {
 }
 
 impl Batches {
-    /// Parses a batch count in the list of lost records (`loses`). Returns `None` if the entry is the name of a record.
+    /// Parses an entry such as `"19 batches"` in a list of lost records (`loses`). Returns `None` if the entry is
+    /// instead the value of a single record.
     pub fn parse(text: &str) -> Option<Batches> {
         match text.split_once(' ') {
             None => (text == "batches").then_some(Batches::Some),
@@ -236,8 +239,8 @@ impl Verdict {
     }
 }
 
-/// The text that is printed for a run that violates no property and loses no record. It does not say that the cluster
-/// worked, because such a cluster may still have been unavailable.
+/// The text that is printed for a run that violates no property and loses no record. The text deliberately does not
+/// claim that the cluster worked, because the cluster may have been unavailable during such a run.
 pub const NOTHING_BROKEN: &str = "no promise was broken";
 
 impl fmt::Display for Verdict {
@@ -346,7 +349,8 @@ words!(DeclaredLoss, Phases, Ties);
 pub fn schema() -> String {
     let mut schema = Schema::try_from(strict_schema()).expect("the schema is a JSON object");
     spelling::widen(&mut schema);
-    // Visual Studio Code reads these two keywords.
+    // The JSON editor of Visual Studio Code reads these two schema keywords, and then accepts comments and trailing
+    // commas.
     for keyword in ["allowComments", "allowTrailingCommas"] {
         schema.insert(keyword.to_owned(), true.into());
     }

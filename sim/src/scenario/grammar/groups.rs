@@ -37,8 +37,8 @@ impl CommitsWord {
     }
 }
 
-/// Returns how a consumer's application processes records: its current behaviour `now`, overridden by the processing
-/// time and commit mode that the scenario file gives.
+/// Returns how a consumer's application will process records. The result is the current behaviour `now`, except for the
+/// processing time and the commit mode if the scenario file gives them.
 pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Processing) -> Processing {
     Processing {
         per_record: each.map_or(now.per_record, |Span(each)| each),
@@ -47,7 +47,7 @@ pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Process
     }
 }
 
-/// Describes how an application processes records and commits, for the printed story of the run.
+/// Describes in words how an application processes records and commits offsets, for the output of the run.
 pub fn in_words(processing: Processing) -> String {
     let work = match processing.per_record {
         Micros(0) => "processes records instantly".to_owned(),
@@ -146,8 +146,9 @@ pub struct ResultsAre {
     pub group: String,
     /// The record's key, or its value if it has no key.
     pub of: String,
-    /// How often the record was processed. The applications that deduplicate by key (`once_per_key`) together add at
-    /// most 1 to this count. Every other application adds 1 each time it processes the record.
+    /// The number of times that the record was processed. All applications that deduplicate by key (`once_per_key`)
+    /// count as having processed the record at most once in total. For any other application, each processing of the
+    /// record counts.
     pub count: usize,
 }
 

@@ -283,7 +283,7 @@ impl Role {
     pub fn parse(text: &str) -> Result<Role, String> {
         let lower = text.to_ascii_lowercase();
         if let Some((part, of)) = lower.split_once(" of ") {
-            // The name of a topic keeps its case.
+            // Do not change the letter case of the topic name, because topic names are case-sensitive.
             let of = Partition::parse(&text[text.len() - of.len()..])?.0;
             return match part {
                 "leader" => Ok(Role::Leader(of)),

@@ -34,7 +34,7 @@ impl<'a> At<'a> {
 }
 
 impl Runner<'_> {
-    /// Starts a new section in the printed story of the run, under the heading `text`.
+    /// Starts a new section with the heading `text` in the printed output of the run.
     pub fn heading(&mut self, text: &str) {
         let now = self.world.now();
         self.world.recorder.step(now, text);
@@ -55,8 +55,7 @@ impl Runner<'_> {
         self.look().find(role).ok()
     }
 
-    /// Returns the node that currently has `role`, and the name under which the printed story of the run shows that
-    /// node.
+    /// Returns the node that currently has `role`, and the name that the output of the run uses for that node.
     pub fn find(&self, role: &Role, path: &Path) -> Result<(NodeId, String), Stop> {
         let node = self.look().find(role).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
         let name = self.world.nodes.name(node);

@@ -20,7 +20,7 @@ use std::cell::Cell;
 
 /// The timeout of each wait during cluster startup.
 const PATIENCE: Micros = Micros(120_000_000);
-/// The extra wait for messages in flight after the cluster is ready.
+/// The extra time to wait after the cluster has started, so that messages in flight can arrive before the first step.
 const SETTLE: Micros = Micros(1_000_000);
 /// A scenario's first step runs at a virtual time that is a multiple of this many microseconds.
 const ROUND: u64 = 5_000_000;
@@ -31,8 +31,8 @@ impl Runner<'_> {
         let ready = self.ready;
         let cluster = Path::default().key("cluster");
         let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
-        // Looking up znodes by path is slower than simulating most events. Repeat the lookup only after the role of a
-        // node has changed.
+        // Looking up znodes by path takes longer than simulating a typical event. Look up the znodes again only after
+        // the role of a node has changed.
         let looked_at = Cell::new(None);
         self.boot_until("every broker is registered and one is the controller", &cluster, &|runner| {
             let version = Some(runner.world.version(LooksAt::ROLES));
@@ -54,8 +54,8 @@ impl Runner<'_> {
             let count = ready.names.with_defaults(spec).partition_count();
             partitions.extend((0..count).map(|number| TopicPartition::new(topic, number)));
         }
-        // The index of the first partition that was not ready at the last check. While it is not ready, the other
-        // partitions need no check.
+        // The index of the first partition that was not ready at the last check. As long as that partition is not
+        // ready, there is no need to check the other partitions.
         let missing = Cell::new(0);
         self.boot_until("every partition has its preferred leader and a full ISR", &cluster, &|runner| {
             let lacks = |index: &usize| !is_complete(Look(&runner.world), partitions[*index]);

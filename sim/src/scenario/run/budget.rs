@@ -35,8 +35,8 @@ impl Default for Budget {
     }
 }
 
-/// The number of events between memory estimates. The interval grows with the number of files on the simulated disks,
-/// so that the cost stays negligible.
+/// The number of simulated events between two estimates of the run's memory use. The interval grows with the number of
+/// files on the simulated disks, so that the cost of estimating stays negligible.
 const MEMORY_CHECK_INTERVAL: u64 = 4096;
 
 /// The estimated memory, in bytes, that a property checker or a broker needs to track one record batch.
@@ -44,7 +44,7 @@ const BATCH: u64 = 64;
 /// The estimated memory, in bytes, that the property checkers need to track one call in which an application passes
 /// records to its producer.
 const SEND: u64 = 400;
-/// The estimated memory, in bytes, of one line in the printed story of a run.
+/// The estimated memory, in bytes, that one line of a run's printed output needs.
 const LINE: u64 = 500;
 
 impl Runner<'_> {

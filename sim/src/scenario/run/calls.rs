@@ -1,4 +1,4 @@
-//! Tracks the calls that applications make on transactional producers, and their results.
+//! Tracks the calls that applications make on transactional producers, and the result of each call.
 
 use kafka::command::{ClientError, TransactionCall};
 use kafka::ids::NodeId;
@@ -15,7 +15,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// Records that an application made a call on a transactional producer.
+    /// Stores a call that an application has made on a transactional producer.
     pub fn made(&mut self, by: NodeId, call: TransactionCall) {
         self.count += 1;
         self.last.insert((by, call), (self.count, None));

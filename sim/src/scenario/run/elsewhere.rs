@@ -1,17 +1,17 @@
-//! Reruns a scenario in its other Kafka releases when, in this release, a step had no effect or an expected event did
-//! not occur.
+//! Reruns a scenario in the other Kafka releases that its file lists. This is done when a step had no effect, or an
+//! expected event did not occur, in the release that was run first.
 
 use super::{Budget, RunResult, Unmet, run_within};
 use crate::scenario::compare::fits;
 use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 
-/// The message that explains why a scenario step without effect causes a warning instead of a failure. It is the last
-/// line of [`Unmet::instead`] for such a step.
+/// The text that tells the user why a scenario step without effect is only a warning and does not fail the run. For
+/// such a step, this text is the last line of [`Unmet::instead`].
 pub(in crate::scenario) const ONLY_A_WARNING: &str = "the scenario still produces its expected violation";
 
-/// Removes from `result` the reports of steps without effect and of missing events, if runs in the scenario's other
-/// releases show that they are not mistakes.
+/// A run reports steps that had no effect, and required events that did not occur. This function removes those reports
+/// from `result` if runs in the scenario's other Kafka releases show that the scenario file is not at fault.
 pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     excuse_by_other_eras(ready, era, seed, result);
     warn_if_violated(ready, era, seed, result);
@@ -20,9 +20,9 @@ pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, resu
     }
 }
 
-/// Accepts steps that had no effect in this release but have one in another release listed in `verdicts`. For example,
-/// a step that guards against the behaviour of some releases has no effect in the others. The report of the run still
-/// lists such steps.
+/// Keeps a scenario step without effect from failing this run, if the step does have an effect in another Kafka release
+/// listed in `verdicts`. For example, a step may work around a behaviour that only some releases have. The report of
+/// the run still lists such steps.
 fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     let others = ready.eras.iter().filter(|other| result.in_vain && other.release != era.release);
     for other in others.collect::<Vec<_>>() {
@@ -45,9 +45,9 @@ fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mu
     }
 }
 
-/// Reports steps without effect as warnings instead of failures, if the run violates a property as the scenario file
-/// expects. That violation shows that the scenario does test something. If the file expects no violation in this
-/// release, an expected violation in another release also counts.
+/// Reports scenario steps without effect as warnings instead of failures, if the run produces the property violation
+/// that the scenario file expects. That violation shows that the scenario does test something. If the file expects no
+/// violation in this Kafka release, it is enough that the scenario produces its expected violation in another release.
 fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     if !result.in_vain {
         return;
@@ -65,8 +65,8 @@ fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut Ru
     }
 }
 
-/// Returns whether, in any release for which the file expects a violation or a loss, the scenario runs to its end with
-/// that result.
+/// Looks at the Kafka releases for which the scenario file expects a violation or a loss. Returns whether, in at least
+/// one of them, the scenario runs to its end and has that expected result.
 pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u64) -> bool {
     ready.eras.iter().any(|era| {
         let Some(verdict) = ready.verdict(era).filter(|verdict| !verdict.holds()) else { return false };
@@ -76,8 +76,8 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u
     })
 }
 
-/// Returns whether all the events that the scenario file requires (`sees`) occur in another of its Kafka releases.
-/// Always false if the file names the release in which they must occur (`told`).
+/// Returns whether all the events that the scenario file requires (`sees`) occur when the scenario is run in one of its
+/// other Kafka releases. Always false if the file's `told` key names the release in which the events must occur.
 fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);

@@ -1,9 +1,10 @@
 //! Forks: snapshots of a run that can be resumed any number of times, also by another scenario with the same initial
 //! steps.
 //!
-//! A fork is taken before a step, or during a step that waits. Resuming it gives the same hash as the original run.
-//! When a failing scenario is shrunk, each smaller candidate shares most steps with it, and resumes at the first
-//! difference. `trial why` resumes forks with other seeds to explore alternative outcomes.
+//! A fork is taken before a scenario step, or during a step that waits. A run that resumes from a fork has the same
+//! hash as the original run. When a failing scenario is shrunk, each smaller candidate scenario shares most steps with
+//! the failing one. The candidate therefore resumes from a fork at the first step that differs. `trial why` resumes
+//! forks with other seeds to explore alternative outcomes.
 //!
 //! A fork cannot be resumed with a different cluster, seed, Kafka release or set of clients, because these change the
 //! simulation from the first event on ([`Fork::fits`]).
@@ -34,14 +35,16 @@ pub enum Keep {
     Nothing,
     /// Keep a snapshot of the run before each step, and one after the last step.
     Steps,
-    /// During steps that wait, keep a snapshot of the run each time this many events have been processed.
+    /// While a scenario step waits, take a snapshot of the run at regular intervals. The value is the number of events
+    /// between two snapshots.
     Events(u64),
 }
 
 /// A snapshot of a run, from which the run can be resumed.
 #[derive(Clone)]
 pub struct Fork {
-    /// The index of the next step, or of the step that is waiting.
+    /// The index of the next scenario step to execute. If the snapshot was taken while a step was waiting, the index of
+    /// that step.
     pub step: usize,
     /// The state of the simulated world at the snapshot.
     pub world: World,
@@ -65,7 +68,8 @@ pub struct Fork {
 pub struct Going<'a> {
     /// Whether to record the events of the run, so that they can be printed.
     pub record: bool,
-    /// Whether to count the events that nodes report, even if the events are not recorded for printing.
+    /// Whether to count the events that nodes report. The events can be counted even in a run that does not record them
+    /// for printing.
     pub count_notes: bool,
     /// The resource limits of the run.
     pub budget: Budget,
@@ -109,7 +113,8 @@ pub struct Gone {
     pub forks: Vec<Fork>,
 }
 
-/// Runs a generated scenario from the start or from a snapshot ([`Fork`]), skipping steps that cannot be executed.
+/// Runs a randomly generated scenario, either from the start or from a snapshot of an earlier run ([`Fork`]). Steps
+/// that cannot be executed are skipped.
 ///
 /// # Panics
 /// If the fork does not fit the scenario (see [`Fork::fits`]).
@@ -145,10 +150,10 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
 }
 
 impl Fork {
-    /// Returns whether the scenario `other` can resume this snapshot, which was taken from a run of the scenario `of`.
-    /// Both scenarios must have the same cluster and the same steps up to the snapshot. They must also agree in whether
-    /// they have conditions on inactivity (`quiet`) and on consumed records, which need extra tracking. The caller must
-    /// use the same seed and Kafka release.
+    /// Returns whether a run of the scenario `other` can resume from this snapshot, which was taken in a run of the
+    /// scenario `of`. Both scenarios must have the same cluster, and the same steps up to the snapshot. Conditions on
+    /// inactivity (`quiet`) and on consumed records need extra tracking, so each of these two kinds must occur in both
+    /// scenarios or in neither. The caller must use the same seed and Kafka release.
     pub fn fits(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -241,7 +246,8 @@ impl Runner<'_> {
         self.steps(from + 1)
     }
 
-    /// Records that the current step starts to wait for `span`. Returns the deadline.
+    /// Stores the fact that the current scenario step starts to wait for the duration `span`. Returns the time at which
+    /// the wait ends.
     pub(in crate::scenario) fn wait(&mut self, span: Micros) -> Time {
         let until = self.world.now() + span;
         self.waits_until = Some(until);

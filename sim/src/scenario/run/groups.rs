@@ -23,7 +23,8 @@ use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The instructions that steps have given to the applications of consumers in groups.
+/// The state of the consumer applications in groups, as scenario steps have set it: subscriptions, paused partitions,
+/// and how records are processed.
 #[derive(Clone, Default, Debug)]
 pub struct Applications {
     processing: BTreeMap<NodeId, Processing>,
@@ -126,8 +127,8 @@ impl Runner<'_> {
         self.begin_transforms(node);
     }
 
-    /// Returns what a consumer's application would commit manually: its group metadata, and the offsets up to which it
-    /// has processed records.
+    /// Returns the arguments for a manual offset commit by a consumer's application: the consumer's group metadata, and
+    /// the offsets up to which the application has processed records.
     pub fn to_commit(&self, node: NodeId) -> Option<(ConsumerGroupMetadata, Vec<(TopicPartition, Offset)>)> {
         let Process::Consumer(consumer) = &*self.world.nodes.slot(node).process else { return None };
         let member = consumer.member()?;

@@ -32,11 +32,11 @@ type StepLocation = (Path, &'static str);
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
-    /// The transactional producer calls that have not returned yet, oldest first. Each entry has the producer and the
-    /// call. It also has the scenario step that made the call, if that step is required to have an effect.
+    /// The calls on transactional producers that have not returned yet, oldest first. Each entry has the producer and
+    /// the call. If the scenario step that made the call is required to have an effect, the entry also has that step.
     calls: Vec<(NodeId, TransactionCall, Option<StepLocation>)>,
-    /// The number of watches that were set on network links so far. A watch detects whether any message is sent on the
-    /// links that a scenario step changed.
+    /// The number of link watches created so far. A link watch is created when a scenario step changes some network
+    /// links, and detects whether any message is then sent on those links.
     watches: u32,
     /// Whether the scenario has a condition that expects an `IllegalStateException`. Computed on first use.
     is_about_illegal_state: Option<bool>,
@@ -62,13 +62,13 @@ pub(in crate::scenario) enum Needs {
     Process(NodeId),
     /// The step has an effect only if a process runs on this machine.
     Machine(NodeId),
-    /// The step has an effect only if a process on this machine hits the disk fault. The number counts how often that
-    /// had happened before the step.
+    /// The step has an effect only if a disk operation on this machine runs into the injected fault. The number is how
+    /// many times that had already happened before the step.
     Disk(NodeId, u64),
     /// The `hold`, `delay` or `drop` step has an effect only if its filter matches a message.
     Message(MessageRuleId),
-    /// The step has an effect only if a message is sent on one of these network links. The number identifies the watch
-    /// that the simulated network uses to detect such a message.
+    /// The step has an effect only if a message is sent on one of these network links. The number is the id under which
+    /// the simulated network reports whether such a message was sent.
     Links(u32, Vec<(NodeId, NodeId)>),
     /// The step has an effect only if one of these consumer applications processes a record.
     Work(Vec<NodeId>),
@@ -79,7 +79,8 @@ pub(in crate::scenario) enum Needs {
 }
 
 impl Needs {
-    /// Returns the requirement that a message is sent on one of `links`.
+    /// Creates the requirement for a scenario step that has an effect only if a message is sent on one of the network
+    /// links in `links`.
     pub fn links(links: Vec<(NodeId, NodeId)>) -> Needs {
         Needs::Links(0, links)
     }
@@ -108,7 +109,8 @@ impl Miss {
 }
 
 impl InVain {
-    /// Records that a process stops running. `with_memory` is true if it also loses its in-memory state.
+    /// Notes that a process has stopped running, because it was paused or has died. `with_memory` is true if the
+    /// process has also lost its in-memory state.
     pub fn stops(&mut self, node: NodeId, now: Time, with_memory: bool) {
         self.calls.retain(|(by, ..)| !with_memory || *by != node);
         self.open.retain_mut(|open| {
@@ -116,7 +118,8 @@ impl InVain {
             if !is_disks && ![Needs::Process(node), Needs::Machine(node)].contains(&open.needs) {
                 return true;
             }
-            // The next process on the machine may still hit a disk fault.
+            // Keep tracking a step that injected a disk fault, because the next process on this machine may still run
+            // into that fault.
             if open.since.is_some_and(|since| since < now) {
                 return is_disks;
             }
@@ -128,7 +131,7 @@ impl InVain {
         });
     }
 
-    /// Records that a process resumes, or that a new process starts on its machine.
+    /// Notes that the paused process of `node` has resumed, or that a new process has started on that node's machine.
     pub fn goes_on(&mut self, node: NodeId, now: Time) {
         for open in &mut self.open {
             let is_disks = matches!(open.needs, Needs::Disk(of, _) if of == node);
@@ -138,7 +141,8 @@ impl InVain {
         }
     }
 
-    /// Updates the steps whose effect is not confirmed yet with a result that a client delivered to its application.
+    /// Handles a result that a client delivered to its application. The result may show whether an earlier scenario
+    /// step has had an effect.
     #[inline]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
@@ -162,8 +166,9 @@ impl InVain {
     }
 }
 
-/// Returns whether all steps of a scenario are allowed to have no effect. That is so if the file sets `may_miss`. It is
-/// also so for a file saved by an older version of `trial explore`, which did not write that key.
+/// Returns whether all steps of a scenario are allowed to have no effect. That is so if the scenario file sets
+/// `may_miss`. It is also so for a file that an older version of `trial explore` saved, because those versions did not
+/// write `may_miss`.
 pub(in crate::scenario) fn may_miss(scenario: &Scenario) -> bool {
     let is_found = |line: &String| line.starts_with("trial replay era=");
     scenario.may_miss || scenario.ties == Ties::Drawn && scenario.about.first().is_some_and(is_found)
@@ -181,7 +186,8 @@ impl Runner<'_> {
         idle.is_none()
     }
 
-    /// Called after a step is executed. Registers what must happen for the step to have an effect.
+    /// Called after a scenario step is executed. Registers what must still happen in the run for that step to count as
+    /// having had an effect.
     pub(super) fn track_after_step(&mut self, step: &Step, at: &At<'_>) {
         if self.in_vain.is_none() || !step.needs_time() {
             return;
@@ -203,8 +209,9 @@ impl Runner<'_> {
         in_vain.open.push(Open { path: at.step.clone(), verb: at.verb, needs, since });
     }
 
-    /// Reports an earlier step with the verb `verb` as having no effect, if no time has passed after that step. Called
-    /// when the next step is about to undo that step on the same process.
+    /// Called when a scenario step is about to undo an earlier step on the process `target`. `verb` is the verb of the
+    /// earlier step. If no virtual time has passed between the two steps, the earlier step is reported as having had no
+    /// effect.
     pub fn undo(&self, in_vain: &mut InVain, verb: &str, target: Option<NodeId>) {
         let now = self.world.now();
         self.check_pending(in_vain, |open| {
@@ -212,8 +219,9 @@ impl Runner<'_> {
         });
     }
 
-    /// Selects the earlier steps for whose requirement ([`Needs`]) `ends` returns true. Reports those that have had no
-    /// effect, and stops tracking all of the selected steps.
+    /// Checks whether some earlier scenario steps have had an effect, and reports those that have not. A step is
+    /// checked if the predicate `ends` returns true for its requirement ([`Needs`]). The checked steps are no longer
+    /// tracked afterwards.
     pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
         self.check_pending(in_vain, |open| ends(&open.needs));
     }
@@ -268,7 +276,7 @@ impl Runner<'_> {
         in_vain.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 
-    /// Records that a step had no effect.
+    /// Adds a scenario step to the list of steps that had no effect.
     pub(in crate::scenario) fn miss(&mut self, path: &Path, verb: &str, why: &str) {
         if let Some(in_vain) = &mut self.in_vain {
             in_vain.missed.push(Miss::new(path, verb, why));
@@ -311,7 +319,8 @@ impl Runner<'_> {
     }
 
     /// Returns the failure to report for a `when` step whose nested steps have not run by the end of the scenario. If
-    /// the step's timeout (`within`) has expired, prints that in the output of the run instead.
+    /// the step's timeout (`within`) has expired, there is no failure. The output of the run then only says that the
+    /// `when` step did not fire.
     fn never_fired(&mut self, trigger: &Trigger) -> Option<Miss> {
         let Trigger { when, path, due, may_miss, .. } = trigger;
         let condition = &when.condition;

@@ -1,4 +1,4 @@
-//! Tests that small scenarios with steps that have no effect are reported.
+//! Tests of the detection of scenario steps that have no effect. Each test uses a small scenario.
 
 use crate::scenario::look::Look;
 use crate::scenario::parse::parse;
@@ -50,7 +50,7 @@ const SECOND: &str = r#"{ "run_for": "1s" }"#;
 #[test]
 fn steps_without_effect_are_reported() {
     for (steps, wanted) in [
-        // Steps that are never carried out.
+        // Test cases in which the run ends before a step can take effect.
         (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends before"),
         (
             vec![SECOND, r#"{ "consume": { "from": "orders-0", "by": "consumer-2" } }"#],
@@ -93,7 +93,7 @@ fn steps_without_effect_are_reported() {
             ],
             "3 `produce` had no effect: producer-1 did not run after the step",
         ),
-        // Triggers (`when`) that have no effect.
+        // Test cases in which a `when` step has no effect.
         (
             vec![r#"{ "when": { "not": { "alive": "broker-1" }, "do": [{ "kill": "broker-2" }] } }"#, SECOND],
             "2 `when` had no effect: the condition never held: broker-1 is down",
@@ -109,7 +109,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "when": { "alive": "broker-1", "do": [{ "delete_znode": "/nowhere" }] } }"#, SECOND],
             "2 `delete_znode` had no effect: refused with",
         ),
-        // Steps that hold, delay or drop messages without effect.
+        // Test cases in which a `hold`, `delay` or `drop` step has no effect.
         (
             vec![r#"{ "drop": { "api": "DeleteRecords" } }"#, SECOND],
             "2 `drop` had no effect: no message matched the step's filter",
@@ -123,7 +123,7 @@ fn steps_without_effect_are_reported() {
             "2 `delay` had no effect: no message matched the step's filter",
         ),
         (vec![r#"{ "release": "all" }"#, SECOND], "!2 there is nothing to release"),
-        // Steps on network links that have no effect.
+        // Test cases in which a step that changes a network link has no effect.
         (
             vec![r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#, SECOND],
             "!2 no step cuts the link between broker-0 and broker-1",
@@ -161,7 +161,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "reset": { "between": ["producer-1", "consumer-2"] } }"#, SECOND],
             "2 `reset` had no effect: the two nodes have no open connection",
         ),
-        // Machine faults and admin commands that have no effect.
+        // Test cases in which a machine fault or an admin command has no effect.
         (
             vec![r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#, SECOND],
             "2 `slow_cpu` had no effect",
@@ -213,7 +213,7 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "set": { "topic": "orders", "settings": { "min.insync.replicas": 1 } } }"#, SECOND],
             "2 `set` had no effect: topic orders already has these settings",
         ),
-        // Steps for consumer groups that have no effect.
+        // Test cases in which a step for a consumer group has no effect.
         (
             vec![r#"{ "consume": { "from": "orders-0" } }"#, SECOND],
             "!2 consumer-1 is a member of group billing",

@@ -79,7 +79,8 @@ pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTo
     topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
 }
 
-/// The internal topics that exist before a scenario's first step, and the notes about them for the user.
+/// The internal topics that are created before a scenario's first step, and the messages that tell the user how they
+/// were created.
 #[derive(Default)]
 struct Setup {
     topics: Vec<InternalTopic>,
@@ -145,7 +146,7 @@ fn lowered(setting: &str, default: i64, brokers: i16) -> String {
     )
 }
 
-/// Returns the notes for the user about the internal topics of a run in the release `era`.
+/// Returns the messages that tell the user how the internal topics are created in a run in the Kafka release `era`.
 pub(in crate::scenario) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String> {
     let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
     let mut notes = Setup::of(ready, era).notes;

@@ -192,7 +192,7 @@ impl<'a> Look<'a> {
         )
     }
 
-    /// Describes a replica, including the names of its records.
+    /// Describes a replica, including the values of the records in its log.
     pub fn replica_in_words(self, node: NodeId, partition: TopicPartition) -> String {
         let name = self.0.nodes.name(node);
         let Some(view) = self.replica(node, partition) else {
@@ -230,8 +230,8 @@ impl<'a> Look<'a> {
         format!("follower offsets of {partition} known to {}: {known}", self.0.nodes.name(node))
     }
 
-    /// Returns the records of a replica as `name@epoch`, such as `m1@0`. The epoch is omitted if the message format has
-    /// none.
+    /// Returns each record of a replica as its value and its leader epoch, such as `m1@0`. The epoch is omitted if the
+    /// message format has none.
     pub fn log(self, node: NodeId, partition: TopicPartition) -> Vec<String> {
         let mut cells = Vec::new();
         for batch in self.batches_on_disk(node, partition) {

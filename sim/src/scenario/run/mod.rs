@@ -231,9 +231,9 @@ fn run_strict<'a>(
     })
 }
 
-/// Runs a generated scenario, skipping steps that are impossible when they are due (such as restarting a running node,
-/// or naming a role that no node has). Returns the result and a scenario of the executed steps, which runs to the same
-/// hash.
+/// Runs a randomly generated scenario, and skips the steps that cannot be executed when their turn comes. Examples are
+/// a restart of a running node, or a step that names a role which no node has. Returns the result, and a new scenario
+/// with only the executed steps. A run of the new scenario has the same hash as this run.
 pub fn realise<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -267,7 +267,7 @@ pub(in crate::scenario) struct Runner<'a> {
     pub in_vain: Option<InVain>,
     /// Whether the current step is allowed to have no effect.
     may_miss: bool,
-    /// All reasons why the run did not do what its file describes.
+    /// Every way in which the run deviated from its scenario file, such as an unmet condition or a step without effect.
     not_reached: Vec<Unmet>,
     triggers: Triggers,
     quiet: Option<Fingerprint>,
@@ -276,7 +276,8 @@ pub(in crate::scenario) struct Runner<'a> {
     violations_recorded: usize,
     budget: Budget,
     onlooker: Option<Onlooker<'a>>,
-    /// The paths of the steps that were skipped as impossible. `None` if such steps abort the run.
+    /// The JSON paths of the scenario steps that were skipped because they could not be executed. `None` if such a step
+    /// aborts this run instead.
     skipped: Option<BTreeSet<String>>,
     /// Whether the run continues after a failed expectation, and reports it.
     regardless: bool,
@@ -285,7 +286,8 @@ pub(in crate::scenario) struct Runner<'a> {
     forgiving: bool,
     unmet: BTreeSet<String>,
     missed: Vec<Unmet>,
-    /// The index of the current step. `waits_until` is its deadline, if it waits.
+    /// The index of the current scenario step. If that step is waiting, `waits_until` is the time at which its wait
+    /// times out.
     at_step: usize,
     waits_until: Option<Time>,
     /// Which snapshots of the run are kept for resuming it later.
@@ -366,9 +368,12 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Executes a scenario step and tracks whether it has an effect. The mode of the run decides what happens if the
-    /// step fails. A lenient run skips a step that cannot be executed. A `forgiving` run also skips a step whose
-    /// condition is not met. A `regardless` run reports the unmet condition and continues.
+    /// Executes a scenario step and tracks whether it has an effect. If the step fails, the mode of the run decides
+    /// what happens:
+    ///
+    /// - A run of a generated scenario skips a step that cannot be executed.
+    /// - With `forgiving`, the run also skips a step whose condition is not met.
+    /// - With `regardless`, the run reports the unmet condition and continues.
     fn attempt(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         if let Step::MayMiss(step) = step {
             return self.attempt_may_miss(step, path, in_trigger);
@@ -415,8 +420,8 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Handles an unmet condition. The run ends, unless it is set to continue (`regardless` or `forgiving`) and has not
-    /// reached a resource limit.
+    /// Handles a scenario condition that was not met. Normally the run ends. It continues if the flag `regardless` or
+    /// `forgiving` is set and no resource limit has been reached.
     fn not_met(&mut self, unmet: Unmet, path: &Path) -> Result<(), Stop> {
         if !(self.regardless || self.forgiving) || self.check_budget(path).is_err() {
             return Err(Stop::Unmet(unmet));
@@ -429,14 +434,15 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Returns the scenario without the skipped steps and the triggers that never fired.
+    /// Returns a copy of the scenario from which two kinds of steps are removed: steps that were skipped, and `when`
+    /// steps that never fired.
     fn realised(&self) -> Scenario {
         let mut gone = self.skipped.clone().unwrap_or_default();
         gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
-        // Allow the remaining steps to have no effect. They were generated at random, or the search for a smaller
-        // failing scenario will remove the steps around them.
+        // Allow the remaining steps to have no effect. Either they were generated at random, or the scenario is about
+        // to be shrunk. Shrinking removes other steps, which can leave these steps without an effect.
         Scenario { steps, may_miss: true, ..scenario.clone() }
     }
 
@@ -545,7 +551,7 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Adds new property violations to the printed story of the run.
+    /// Adds the property violations that were found since the last call to the printed output of the run.
     fn record_violations(&mut self) {
         let World { checks, recorder, .. } = &mut self.world;
         for violation in &checks.violations()[self.violations_recorded..] {
@@ -569,8 +575,8 @@ impl<'a> Runner<'a> {
                 instead.push(line);
             }
         }
-        // For each record that the step waited for, add the error that kept it from being acknowledged. That error is
-        // known only if the run records its events.
+        // For each record whose acknowledgement the step waited for, add the error that prevented the acknowledgement.
+        // That error is known only in a run whose events are recorded.
         let awaited = conditions.iter().flat_map(|condition| match condition {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
@@ -584,8 +590,8 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns `steps` without those whose JSON path is in `gone`, and without `when` steps that have no nested steps left.
-/// The flag that allows a step to have no effect (`may_miss`) is removed from the remaining steps.
+/// Returns a copy of `steps` without the steps whose JSON path is in `gone`. A `when` step is also removed if all its
+/// nested steps were removed. The remaining steps lose their `may_miss` flag, which allows a step to have no effect.
 fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     let mut left = Vec::new();
     for (index, step) in steps.iter().enumerate() {

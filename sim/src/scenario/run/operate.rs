@@ -1,5 +1,6 @@
-//! Operator commands. A step waits until the admin tool returns, as at a terminal. Inside a trigger no time passes, so
-//! the command runs in the background and its result is checked when it arrives.
+//! Runs the admin commands of scenario steps. A step normally waits until the admin tool returns, as an operator at a
+//! terminal would. No virtual time can pass in the steps nested in a `when` step. There the command runs in the
+//! background, and its result is checked when it arrives.
 
 use super::{At, Runner, Stop, Unmet};
 use crate::scenario::source::Path;

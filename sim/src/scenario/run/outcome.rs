@@ -69,15 +69,15 @@ impl Runner<'_> {
             }
             allowed_by.push(declared.and_then(DeclaredLoss::parse));
         }
-        // A `transform` application sends an output record again after an abort, but the list of lost records may name
-        // a record only once.
+        // Remove duplicates from the list of lost records. A consume-transform-produce application sends an output
+        // record again after an abort, so the same record can be lost more than once.
         let mut named = BTreeSet::new();
         verdict.loses.retain(|name| named.insert(name.clone()));
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));
         }
-        // Kafka allows data loss under some settings and faults, such as `acks=1`. Name such a cause in the run's
-        // result only if it is the same for all lost records.
+        // Kafka allows data loss under some settings and faults, such as `acks=1`. The result of the run names such a
+        // cause only if all lost records have the same cause.
         if let Some(first) = allowed_by.first()
             && allowed_by.iter().all(|other| other == first)
         {

@@ -79,7 +79,8 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
         let mut settings = pairs(&client.spec.settings);
         let is_in_group = client.spec.settings.get("group.id").is_some();
         if is_in_group && client.spec.settings.get("client.id").is_none() {
-            // The member id starts with the `client.id`.
+            // Use the client's name as its `client.id`. The group member id starts with the `client.id`, so it then
+            // contains that name.
             settings.push(("client.id".to_owned(), client.name.clone()));
         }
         let kind = match client.kind {

@@ -160,7 +160,8 @@ fn fingerprint(world: &World) -> u64 {
             for number in [i64::from(node.0), role, i64::from(leader), i64::from(view.leader_epoch.0)] {
                 hash.write_i64(number);
             }
-            // Groups commit every few seconds, even if their offsets have not changed.
+            // Leave the offsets of `__consumer_offsets` out of the hash. Groups commit every few seconds even when
+            // idle, so that log never stops growing.
             if partition.topic != commits {
                 for offset in [view.log.start_offset(), view.log.end_offset(), view.high_watermark] {
                     hash.write_i64(offset.0);

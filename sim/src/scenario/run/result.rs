@@ -26,8 +26,8 @@ pub struct RunResult {
     pub ended: Time,
     /// The violated properties and the lost records.
     pub verdict: Verdict,
-    /// The number of lost batches of records with generated values. Such records have no names, so `verdict.loses` has
-    /// only this count, as its last entry.
+    /// The number of lost batches whose records have generated values. `verdict.loses` does not list such records
+    /// individually. It has only this count, as its last entry.
     pub nameless_losses: u64,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -37,23 +37,24 @@ pub struct RunResult {
     pub figures: Figures,
     /// The longest time that a producer waited for an acknowledgement, and the partition that it waited for.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// The first reason why the run did not do what its file describes, if any: it ended early, or a step had no
-    /// effect.
+    /// The first way in which the run deviated from its scenario file, if any. Either the run ended early, or a step
+    /// had no effect.
     pub unmet: Option<Unmet>,
-    /// All reasons why the run did not do what its file describes. Steps without effect are collected at the end of the
-    /// run.
+    /// Every way in which the run deviated from its scenario file, such as an unmet condition or a step without effect.
+    /// The steps without effect are added at the end of the run.
     pub not_reached: Vec<Unmet>,
-    /// Whether the run reached its end, and its only fault is that some steps had no effect (see `not_reached`).
+    /// Whether the run reached the end of the scenario, and failed only because some steps had no effect (see
+    /// `not_reached`).
     pub in_vain: bool,
-    /// Steps that had no effect in this Kafka release, but do not fail the run. Either they have an effect in another
-    /// of the scenario's releases, or the run has the property violation that the file expects
-    /// ([`RunResult::warnings`]).
+    /// Scenario steps that had no effect in this Kafka release, but do not make the run fail. There are two possible
+    /// reasons: the step has an effect in another release that the scenario lists, or the run still produced the
+    /// property violation that the file expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
     /// Conditions of the scenario that were not met but did not stop the run, because the file's settings were
     /// overridden.
     pub missed: Vec<Unmet>,
-    /// Events that the scenario file requires (`sees`) but that did not occur. They are checked only in the release
-    /// whose run is printed by default, and only if the run recorded its events.
+    /// Events that the scenario file requires (`sees`) but that did not occur. They are checked only if the run
+    /// recorded its events, and only in the scenario's default Kafka release (`told`).
     pub unseen: Vec<String>,
     /// The simulated cluster at the end of the run, with the recorded events.
     pub world: World,
@@ -65,8 +66,8 @@ impl RunResult {
         self.ended.millis()
     }
 
-    /// Returns a warning for each step that has no effect in any release, if the scenario still produces the property
-    /// violation that its file expects.
+    /// Returns a warning for each scenario step that has no effect in any Kafka release, in a scenario that still
+    /// produces the property violation that its file expects.
     pub fn warnings(&self) -> Vec<String> {
         let idle = self
             .only_elsewhere
@@ -76,14 +77,14 @@ impl RunResult {
     }
 }
 
-/// A condition that was not met.
+/// A condition of a scenario that was not met, such as the condition of an `expect` or `run_until` step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unmet {
     /// A description of the awaited or expected condition.
     pub what: String,
     /// Lines that describe the actual state.
     pub instead: Vec<String>,
-    /// The location of the step in the scenario file, as `file:line:column`.
+    /// The location in the scenario file of the step whose condition was not met, as `file:line:column`.
     pub place: String,
 }
 

@@ -1,7 +1,8 @@
 //! Tracks the records that a scenario's applications send and read, by record name (the value given in the file).
 //!
-//! The checkers store whether each record was acknowledged or failed ([`crate::checkers::ledger`]). Conditions use this
-//! module to look up a record by name. Workload records have no names, and are only counted.
+//! The property checkers store whether each record was acknowledged or failed ([`crate::checkers::ledger`]). Scenario
+//! conditions use this module to look up a record by its name. The records of a `workload` step have generated values
+//! and no names, so they are only counted.
 
 use super::calls::Calls;
 use crate::checkers::audit::NeverSent;
@@ -17,7 +18,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The outcome of sending a named record, as the application sees it.
+/// The outcome of sending a record whose value the scenario file gives, as the producer's application sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Told {
     /// The record has been neither acknowledged nor reported as failed yet.
@@ -42,9 +43,10 @@ struct Named {
 /// The records that an application passes to its producer together.
 #[derive(Clone, Debug)]
 pub enum Payload {
-    /// Records with explicit values, which also serve as their names.
+    /// Records whose values the scenario file gives. The scenario and the output refer to each record by its value.
     Named(Vec<String>),
-    /// Generated records, which have no names: their count and their value size.
+    /// Records with generated values, which the scenario cannot refer to individually. The fields are the number of
+    /// records and the size of each value.
     Filler(u64, u32),
 }
 
@@ -52,8 +54,8 @@ pub enum Payload {
 #[derive(Clone, Default, Debug)]
 pub struct Sends {
     sent: u64,
-    /// The records with explicit values in each command that an application gave its producer. An entry is removed when
-    /// its records are sent again.
+    /// For each send command that an application gave its producer, the records in that command whose values the
+    /// scenario file gives explicitly. An entry is removed when the application resends its records.
     named: BTreeMap<SendId, Named>,
     /// For each record value, the id of the latest command that passed the record to a producer.
     by_name: BTreeMap<String, SendId>,
@@ -92,8 +94,8 @@ impl Sends {
         }
     }
 
-    /// Like [`Self::produce`], for steady background traffic: passes all the generated records of one interval to the
-    /// producer in one command.
+    /// Like [`Self::produce`], but for steady background traffic. All records that are due in one interval of the
+    /// traffic are passed to the producer in one command. Their values are generated.
     pub fn produce_at_once(
         &mut self,
         by: NodeId,
@@ -116,7 +118,7 @@ impl Sends {
         }
     }
 
-    /// Returns the command that makes a producer send these named records in one batch.
+    /// Returns the command that makes a producer send records with these values in one batch.
     fn named(
         &mut self,
         by: NodeId,
@@ -225,12 +227,12 @@ impl Sends {
         missing.map(|(producer, records)| NeverSent { name: None, records, producer }).collect()
     }
 
-    /// Returns the names of all records in the batch whose first record is named `first`.
+    /// Returns the values of all records in the batch whose first record has the value `first`.
     pub fn batch_of(&self, first: &str) -> Option<&[String]> {
         self.batches.get(first).map(Vec::as_slice)
     }
 
-    /// Returns the outcome of sending a named record, or `None` if it has not been sent.
+    /// Returns the outcome of sending the record with this value, or `None` if the record has not been sent.
     pub fn told(&self, value: &str, ledger: &Ledger) -> Option<Told> {
         let send = self.by_name.get(value)?;
         Some(match ledger.get(*send).map(|entry| &entry.outcome) {
@@ -240,8 +242,8 @@ impl Sends {
         })
     }
 
-    /// Returns the producer and name of each named record that never reached its producer, because the producer was
-    /// down or the run ended.
+    /// Returns the records that were never passed to their producer, because the producer was down or the run ended.
+    /// Each is returned as its producer and its value. Only records whose values the scenario file gives are included.
     pub fn never_sent(&self, ledger: &Ledger) -> Vec<(NodeId, &str)> {
         let missing = self.named.iter().filter(|(send, _)| ledger.get(**send).is_none());
         missing.flat_map(|(_, named)| named.values.iter().map(|value| (named.by, value.as_str()))).collect()
@@ -262,7 +264,7 @@ impl Sends {
         self.done.get(&(key.to_owned(), by)).copied().unwrap_or_default()
     }
 
-    /// Describes the outcome of sending a named record, and which consumers have read it.
+    /// Describes the outcome of sending the record with this value, and which consumers have read the record.
     pub fn in_words(&self, value: &str, ledger: &Ledger, nodes: &Nodes, era: &Era) -> String {
         let told = match self.told(value, ledger) {
             None => "not produced yet".to_owned(),
@@ -283,7 +285,7 @@ pub fn values(batch: &RecordBatch) -> Vec<(Offset, String)> {
     keys_and_values(batch).into_iter().map(|(offset, _, value)| (offset, value)).collect()
 }
 
-/// Returns the offset, key and value of each record in a batch. Scenario files identify records by these values.
+/// Returns the offset, key and value of each record in a batch. Scenario files refer to a record by its value.
 pub(super) fn keys_and_values(batch: &RecordBatch) -> Vec<(Offset, Option<String>, String)> {
     let key = |key: Bytes| (key.first() != Some(&0)).then(|| String::from_utf8_lossy(&key).into_owned());
     let records = batch.records().map_while(Result::ok);

@@ -74,7 +74,8 @@ impl Traffic {
             };
             match &source.load {
                 Load::Named(values) => values.iter().map(|value| one(Some(value), 1)).collect(),
-                // Background traffic that is still running at the end does not count as never sent.
+                // If background traffic is still running when the run ends, its remaining records are not reported as
+                // never sent.
                 Load::Filler { steady: true, .. } => Vec::new(),
                 Load::Filler { left, records, .. } => vec![one(None, left * records)],
             }

@@ -50,8 +50,8 @@ pub struct Transform {
     told: Option<Result<(), ClientError>>,
     /// The records that `poll` returned during the current event.
     returned: Poll,
-    /// The results of earlier `poll` calls whose offsets are not committed yet, each with the group metadata at that
-    /// time. The records of each `poll` are processed in one transaction.
+    /// The records of earlier `poll` calls whose offsets are not committed yet. Each entry also has the consumer's
+    /// group metadata at the time of that `poll`. The records of each `poll` are processed in one transaction.
     polls: VecDeque<(ConsumerGroupMetadata, Poll)>,
 }
 
@@ -131,7 +131,8 @@ impl Transform {
                     result.is_done |= result.of.0 == *partition && (*from..*to).contains(&result.of.1);
                 }
             }
-            // After a rebalance, the group's committed offsets decide where to resume in these partitions.
+            // This rebalance affects the partitions in `event`. The consumer will resume them from the group's
+            // committed offsets, so forget their positions from before each `poll`.
             Delivery::Rebalanced(event) if reads => {
                 for (_, poll) in &mut self.polls {
                     poll.is_revoked |= event.partitions().iter().any(|of| poll.began.contains_key(of));
@@ -233,7 +234,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Makes a consume-transform-produce application stop polling and start processing, if `poll` has returned records.
+    /// If `poll` has returned records to a consume-transform-produce application, makes the application stop polling
+    /// and start to process those records.
     fn take_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         let (consumer, to, stage, poll) =
@@ -275,7 +277,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Sends the output records for the input records that are processed, and the consumed offsets after the last one.
+    /// Sends the output record for each input record whose processing has finished. After the last output record, sends
+    /// the consumed offsets to the transaction.
     fn send_results(&mut self, index: usize) {
         let Transform { consumer, producer, to, .. } = self.applications.transforms[index];
         let has_threads = self.has_threads(consumer);
@@ -301,8 +304,8 @@ impl Runner<'_> {
         self.call(index, Stage::SendsOffsets, send_offsets);
     }
 
-    /// Starts a transaction for the records of the oldest `poll` that is not processed yet. Resumes polling if there is
-    /// no such `poll`.
+    /// Begins a transaction for the oldest `poll` result that the application has not processed yet. If all results are
+    /// processed, makes the application poll again.
     fn start_next_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         if own.polls.is_empty() {

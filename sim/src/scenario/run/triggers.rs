@@ -1,8 +1,9 @@
 //! Triggers: the steps of a `when`, which wait for a condition while the scenario continues.
 //!
-//! A condition is evaluated after every event, unless the state that it reads is unchanged. Most events, such as
-//! heartbeats and empty fetches, change nothing, and few change a leader. Debug builds always evaluate the condition,
-//! and assert that skipping it would have been correct.
+//! The condition of a `when` step is evaluated after every event, unless the event did not change the state that the
+//! condition reads. This saves time: most events, such as heartbeats and empty fetches, change nothing, and only few
+//! events change a partition's leader. Debug builds always evaluate the condition, and assert that skipping the
+//! evaluation would have been correct.
 
 use super::{Runner, Stop};
 use crate::kernel::changes::LooksAt;
@@ -40,8 +41,8 @@ pub(super) struct Triggers {
     forgotten: Vec<Trigger>,
     /// The earliest time at which a trigger's steps are due.
     next_due: Option<Time>,
-    /// Lets the runner skip checking the waiting `when` steps. None of them can fire before the given time, as long as
-    /// the count of cluster state changes (`World::version`) keeps the given value.
+    /// A pair of a `World::version` value (the number of cluster state changes) and a time. While `World::version`
+    /// keeps this value, no waiting `when` step can fire before this time. The runner then skips checking those steps.
     rest: Option<(u64, Time)>,
 }
 
@@ -104,7 +105,8 @@ impl Runner<'_> {
         self.triggers.rest = None;
         let fired = self.check_triggers();
         self.triggers.find_next_due();
-        // A trigger that fired may have made another trigger's condition true.
+        // Check the `when` steps again, because the steps that one of them just ran may have made the condition of
+        // another true.
         if !fired? {
             self.triggers.rest =
                 self.triggers.idle_until().map(|until| (self.world.version(LooksAt::ALL), until));

@@ -19,8 +19,8 @@ pub struct Watch<'a> {
     pub sends: &'a Sends,
     /// The Kafka release in which the scenario is run.
     pub era: &'a Era,
-    /// The start of the current period of inactivity: the time of the cluster's last change, or the start of the step's
-    /// wait if that is later.
+    /// The time from which the `quiet` condition measures inactivity. It is the time of the cluster's last change, or
+    /// the time at which the current step started to wait if that is later.
     pub quiet_since: Time,
 }
 
@@ -46,7 +46,7 @@ impl Watch<'_> {
         condition.what_is(self)
     }
 
-    /// Returns the outcome of sending a named record, or `None` if it has not been sent.
+    /// Returns the outcome of sending the record with this value, or `None` if the record has not been sent.
     pub fn told(&self, value: &str) -> Option<Told> {
         self.sends.told(value, &self.world.checks.ledger)
     }

@@ -19,8 +19,9 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
     lines
 }
 
-/// Returns whether the result of a run matches the expected result. The order of lost records is ignored. In the
-/// expected result, the word `batches` without a number matches one or more lost batches of generated records.
+/// Returns whether the result of a run matches the result that the scenario file expects. The order of lost records is
+/// ignored. If the file lists `batches` without a number as lost, that matches the loss of one or more batches of
+/// records with generated values.
 pub fn fits(expected: &Verdict, is: &Verdict) -> bool {
     is.violates == expected.violates && is.by == expected.by && same_losses(expected, is)
 }
@@ -33,7 +34,7 @@ fn same_losses(expected: &Verdict, is: &Verdict) -> bool {
         })
 }
 
-/// Returns how many batches of generated records, which have no names, a run lost.
+/// Returns the number of batches that a run lost, counting only batches of records with generated values.
 fn lost_batches(is: &Verdict) -> u64 {
     let counted = is.loses.iter().find_map(|entry| Batches::parse(entry));
     counted.map_or(0, |batches| match batches {
@@ -50,7 +51,7 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     let unforeseen: Vec<&String> =
         is.violates.iter().filter(|property| !expected.violates.contains(property)).collect();
     if result.unmet.is_some() && unforeseen.is_empty() {
-        // A run that ended early cannot show all expected violations, so their absence is not reported.
+        // This run ended early, possibly before the expected violations could occur. Do not report them as missing.
         return;
     }
     lines.push(format!("expected  {expected}"));
@@ -93,7 +94,8 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     for record in expected.loses.iter().filter(named).filter(|record| !is.loses.contains(record)) {
         lines.push(format!("  {record} was expected to be lost, but is not"));
     }
-    // Unnamed records are counted, grouped by the setting that allows their loss.
+    // Records with generated values are not listed individually. They are counted for each setting under which Kafka
+    // allows their loss.
     let mut nameless: Vec<(Option<&str>, u64)> = Vec::new();
     for (record, declared) in result.audit.lost() {
         if !record.is_named {
@@ -113,10 +115,10 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     for (declared, count) in &nameless {
         let by = declared.map_or(String::new(), |declared| format!(", as {declared} allows"));
         let lost = if *count == 1 { "is lost" } else { "are lost" };
-        lines.push(format!("  {} without a name {lost}{by}", Batches::entry(*count)));
+        lines.push(format!("  {} of generated records {lost}{by}", Batches::entry(*count)));
     }
     if nameless.is_empty() {
-        lines.push("  batches without a name were expected to be lost, but none is".to_owned());
+        lines.push("  batches of generated records were expected to be lost, but none was lost".to_owned());
     }
 }
 

@@ -2,9 +2,9 @@
 //!
 //! The page is built from the scenario files, which every test run verifies.
 //!
-//! This file defines the chapters and the lessons of each. A scenario that no chapter lists is a test of one Kafka bug
-//! fix or of one detail. The course page omits such a scenario; `docs/matrix.md` and the search include it, after the
-//! chapter's lessons.
+//! This file defines the chapters of the course and the lessons in each chapter. A scenario that is not listed as a
+//! lesson tests one Kafka bug fix or one detail. The course page omits such a scenario. `docs/matrix.md` and the
+//! scenario search list it after the lessons of its chapter.
 
 use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, wrapped};
@@ -12,7 +12,8 @@ use crate::trace::layout::{PAGE, wrapped};
 pub use super::matrix::{Cell, Row, demanded, matrix, matrix_page, rows};
 pub use super::matrix_data::matrix_json;
 
-/// A chapter of the course: a directory of scenarios on one subject.
+/// A chapter of the course (the list of scenarios that teach Kafka). A chapter is a directory of scenarios on one
+/// subject.
 struct Chapter {
     name: &'static str,
     about: &'static str,
@@ -219,7 +220,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "consumer",
-        about: "how a consumer keeps its position, and how it loses it",
+        about: "how a consumer tracks its position in a partition, and how that position can become wrong",
         order: &[
             "auto-commit",
             "commit-before-work",
@@ -353,7 +354,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
         &["durability/page-cache", "durability/flush-interval", "election/last-replica-standing"],
     ),
     (
-        "What happens if the controllers of a quorum are gone, or get new disks?",
+        "What happens if the KRaft controllers are down, or get new disks?",
         &[
             "quorum/writes-without-quorum",
             "quorum/restart-without-quorum",
@@ -424,7 +425,8 @@ pub fn place(path: &str) -> (usize, usize, String) {
     (known.unwrap_or(CHAPTERS.len()), among.unwrap_or(order.len()), path.to_owned())
 }
 
-/// Returns whether the course page lists a scenario as a lesson. Any scenario outside the known chapters is listed.
+/// Returns whether the course page (`docs/course.md`) lists this scenario. A scenario that belongs to none of the
+/// course's chapters is always listed.
 pub(crate) fn is_lesson(story: &str) -> bool {
     let Some((chapter, name)) = story.split_once('/') else { return false };
     CHAPTERS.iter().find(|known| known.name == chapter).is_none_or(|known| known.order.contains(&name))

@@ -1,21 +1,22 @@
-//! Finds the release-dependent rules that make a scenario end differently in two Kafka releases, by running one release
-//! with rule values of the other.
+//! Finds the release-dependent rules that make a scenario give different results in two Kafka releases. The method is
+//! to run one release with some rules set as in the other release.
 //!
-//! 1. A difference that depends on the seed is chance, and is not attributed to a rule. Both releases are therefore
-//!    first run with other seeds (`is_stable`). If a release's result varies, the difference counts only if several
-//!    seeds show it, and no seeds show both releases with each other's result.
-//! 2. The candidates are the rules whose values differ between the releases. A rule is deciding if swapping it alone
-//!    gives one release the other's result, also with other seeds (`decides_with_seeds`).
-//! 3. If no single rule decides, a combination may. Candidates are removed one at a time as long as the result stays
-//!    the same.
+//! 1. If the difference depends on the seed, it is due to chance and no rule is reported. Both releases are therefore
+//!    first run with other seeds (`is_stable`). If the result of a release varies, the difference counts only if
+//!    several seeds show it, and if the releases do not both sometimes have the other release's result.
+//! 2. The candidates are the rules whose values differ between the releases. A rule causes the difference if changing
+//!    only that rule gives one release the other's result, also with other seeds (`decides_with_seeds`).
+//! 3. If no single rule causes the difference, a combination of rules may cause it. Candidates are removed from the
+//!    combination one at a time, as long as the result stays the same.
 //!
 //! Two results match if they have the same violations and losses, whatever the number of lost batches of generated
 //! records. If no candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which
 //! describe the unmodified release.
 //!
-//! The search takes many runs. For the table that compares releases, it may use as many as it needs ([`differences`]).
-//! For the heading of a single printed run, it may simulate only as many events as it takes to check the file's
-//! expected results ([`neighbours`]). If that is not enough, the heading names the command that finds the answer.
+//! Finding the rules takes many runs. For the table that compares releases, the number of runs is not limited
+//! ([`differences`]). For the heading above the output of a single run, the limit is the number of events that checking
+//! the file's expected results takes anyway ([`neighbours`]). If that limit is too low, the heading names the command
+//! that finds the rules.
 //!
 //! A run reports which rules were applied ([`kafka::note::Decided`]). Those need not be the rules that cause the
 //! difference.
@@ -41,10 +42,11 @@ pub struct Deciding {
     /// The release-dependent rules that cause the different results, in the order in which Trial defines its rules.
     /// Empty if no rule causes the difference.
     pub rules: Vec<&'static str>,
-    /// If true, the scenario's result changes only when all the `rules` take their values from the other release. If
-    /// false, changing any one of them is enough.
+    /// If true, a run in one Kafka release gets the result of the other release only when all the `rules` are set as in
+    /// that other release. If false, setting any one of the `rules` that way is enough.
     pub together: bool,
-    /// Whether the difference between the two releases is stable across seeds, is chance, or was not investigated.
+    /// Whether the two Kafka releases give different results with several seeds, or only by chance, or whether the
+    /// cause of the difference is unknown.
     pub known: Known,
 }
 
@@ -56,8 +58,8 @@ pub enum Known {
     Steady,
     /// The difference depends on the seed: either release can end with either result.
     Chance,
-    /// The reason why the two releases have different results is unknown, because finding it would take longer than the
-    /// run itself.
+    /// It is unknown why the scenario has different results in the two Kafka releases. Finding the cause would need
+    /// more simulation than the requested run itself.
     Open,
 }
 
@@ -66,8 +68,8 @@ impl Deciding {
         Deciding { known, ..Deciding::default() }
     }
 
-    /// Formats the names of the rules that cause the difference with `of`, and joins them: `a`, `a or b`, or `a and b
-    /// together`.
+    /// Formats the name of each rule that causes the difference with the function `of`. Joins the formatted names as
+    /// `a`, `a or b`, or `a and b together`.
     pub fn in_words(&self, of: impl Fn(&'static str) -> String) -> String {
         let words: Vec<String> = self.rules.iter().map(|rule| of(rule)).collect();
         match self.together {
@@ -76,8 +78,8 @@ impl Deciding {
         }
     }
 
-    /// Returns the line, for the heading of a printed run, that explains why the scenario ends differently in the
-    /// release `era`.
+    /// Returns a line that explains why the scenario has a different result in the Kafka release `era`. The line is
+    /// printed in the heading above the output of a run.
     pub fn of_neighbour(&self, ready: &ValidScenario, era: &Era) -> String {
         let file = &ready.parsed.source.name;
         let of = |rule: &'static str| {
@@ -114,19 +116,21 @@ impl Deciding {
     }
 }
 
-/// The number of seeds suggested to the user for seeing that a result depends on the seed.
+/// The number of seeds in the `trial run --seeds` command that Trial suggests when a result depends on the seed. The
+/// user can run that command to see the result vary.
 const SEEDS_TO_SEE: u64 = 50;
 
 /// The number of extra seeds that are run to confirm that a scenario ends differently in two Kafka releases.
 const CONFIRMING_SEEDS: u64 = 3;
 /// The number of seeds with which two releases are run if the result of one release varies with the seed.
 const SAMPLED_SEEDS: u64 = 32;
-/// If a scenario's result varies with the seed, at least this many seeds must show the same difference between two
-/// Kafka releases, and no seed may show the opposite difference. By chance alone, that happens once in 32 times.
+/// The minimum number of seeds with which two Kafka releases must differ in the same way, if the scenario's result
+/// varies with the seed. In addition, no seed may show the opposite difference. The probability that this happens by
+/// chance is 1 in 32.
 const MIN_DIFFERING_SEEDS: usize = 6;
 
-/// Returns the entries of the scenario file's further reading (`read`). Release-dependent rules named there are tried
-/// first as the reason for different results.
+/// Returns the entries of the scenario file's list of further reading (`read`). If two Kafka releases give different
+/// results, the release-dependent rules in that list are tested first as the cause.
 fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
     ready.scenario().read.iter().map(|read| what_is_read(read)).collect()
 }
@@ -134,8 +138,9 @@ fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
 /// Finds the release-dependent rules that give a scenario different results in two releases.
 fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
     let seeds = match is_stable(runs, earlier)? && is_stable(runs, later)? {
-        // Changing a release-dependent rule may alter the result merely by shifting the timing. If both releases give
-        // the same result with every seed, a few more seeds are enough to exclude that.
+        // Changing a release-dependent rule may change the result of a run only because it shifts the timing of events.
+        // To exclude that, the change is tested with other seeds. A few seeds are enough if neither Kafka release has a
+        // result that varies with the seed.
         true => (1..=CONFIRMING_SEEDS).collect(),
         false => match from_many_seeds(runs, earlier, later)? {
             Some(seeds) => seeds,
@@ -173,7 +178,7 @@ fn differing(ready: &ValidScenario, one: &Era, other: &Era) -> Vec<usize> {
     (0..one.len()).filter(|index| one[*index] != other[*index]).filter(is_asked).collect()
 }
 
-/// Returns whether the scenario has the same result in a release when it is run with other seeds.
+/// Returns whether the scenario's result in one Kafka release stays the same when it is run with other seeds.
 fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     for more in 1..=CONFIRMING_SEEDS {
         if runs.plain(came.0, more)?.is_none_or(|is| !alike(&is, came.1)) {
@@ -183,9 +188,11 @@ fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     Ok(true)
 }
 
-/// Compares two Kafka releases when the scenario's result in one of them varies with the seed. Returns some seeds that
-/// show the same difference as the first seed. Returns `None` if the difference is chance: too few seeds show it, or
-/// each release can end with the other's result.
+/// Compares a scenario's results in two Kafka releases over many seeds. Used when the result in one release varies with
+/// the seed. Returns some seeds with which the releases differ in the same way as with the original seed.
+///
+/// Returns `None` if the difference is due to chance. That is so if too few seeds show the difference, or if each
+/// release sometimes has the other release's result.
 fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Option<Vec<u64>>, Spent> {
     let (mut seeds, mut earlier_may, mut later_may) = (Vec::new(), false, false);
     for more in 1..SAMPLED_SEEDS {
@@ -206,9 +213,9 @@ fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Resul
     Ok(is_there.then_some(seeds))
 }
 
-/// Returns the release-dependent rules that each explain, alone, why two Kafka releases end differently. For such a
-/// rule, running the release `from` with the rule's value from the release `to` gives the result of `to`, also with the
-/// given seeds.
+/// Returns each release-dependent rule that is enough by itself to explain why a scenario has different results in two
+/// Kafka releases. The test for a rule is to run the release `from` with that rule set as in the release `to`. This
+/// must give the result of `to`, both with the original seed and with the seeds in `seeds`.
 fn rules_deciding_alone(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -232,8 +239,9 @@ fn rules_deciding_alone(
     Ok(Vec::new())
 }
 
-/// Runs the Kafka release `from` with one release-dependent rule set as in the release `to`. Returns whether this gives
-/// the result of `to` for all the given seeds. If it does not, the rule only shifted the timing.
+/// Checks that one release-dependent rule really causes the different results of two Kafka releases. Runs the release
+/// `from` with this rule set as in the release `to`, and returns whether that gives the result of `to` for every seed
+/// in `seeds`. If it does not, the rule changed the result only by shifting the timing of events.
 fn decides_with_seeds(
     runs: &Runs<'_>,
     from: &Era,
@@ -250,8 +258,9 @@ fn decides_with_seeds(
     Ok(true)
 }
 
-/// Collects the release-dependent rules among `candidates` that alone change the result of the run, each with the new
-/// result. Bisects: if a set of candidates changes nothing, none of them is tried alone.
+/// Finds each release-dependent rule in `candidates` that changes the result of the run when only that rule is changed.
+/// Adds the rule and the new result to `found`. The candidates are bisected: if changing a whole set of rules does not
+/// change the result, the rules of that set are not tried individually.
 fn collect_effective_rules(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -276,8 +285,8 @@ fn collect_effective_rules(
     Ok(())
 }
 
-/// Returns a minimal subset of the elements for which the predicate `do_it` returns true. Tries to remove each element
-/// in turn, starting with the last.
+/// Returns a minimal subset of the elements such that the predicate `do_it` returns true for that subset. Tries to
+/// remove each element in turn, starting with the last.
 fn smallest_subset<T: Clone, E>(
     mut all: Vec<T>,
     do_it: impl Fn(&[T]) -> Result<bool, E>,
@@ -294,15 +303,16 @@ fn smallest_subset<T: Clone, E>(
 
 type Same = fn(&Verdict, &Verdict) -> bool;
 
-/// Returns the comparison functions under which these two run results differ, strictest first.
+/// Returns the comparison functions according to which these two run results are different. The strictest comparison
+/// comes first.
 fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
     let differ: Vec<Same> =
         [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect();
     differ.into_iter()
 }
 
-/// Returns whether two run results have the same violations and losses, ignoring the number of lost batches of
-/// generated records.
+/// Returns whether two runs violated the same properties and lost the same records. For records with generated values,
+/// it only matters whether any were lost, and not how many batches.
 fn alike(one: &Verdict, other: &Verdict) -> bool {
     fn lost(verdict: &Verdict) -> BTreeSet<&str> {
         let name = |loss: &'_ String| Batches::parse(loss).is_some();
@@ -316,8 +326,9 @@ fn violations(one: &Verdict, other: &Verdict) -> bool {
     sorted(one) == sorted(other)
 }
 
-/// Finds adjacent releases in which the scenario has different results. Returns their indexes in `results` and the
-/// reason for each difference. Runs that did not do what the scenario file describes are skipped.
+/// Finds each pair of adjacent Kafka releases in which the scenario has different results. Returns the indexes of the
+/// pair in `results`, and the cause of the difference. Runs with an unmet condition or a step without effect are
+/// skipped.
 pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, usize, Deciding)> {
     let mut order: Vec<usize> = (0..results.len()).filter(|index| results[*index].unmet.is_none()).collect();
     order.sort_by_key(|index| results[*index].era.release);
@@ -344,7 +355,8 @@ pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<
     deciding_rules(&runs, earlier, later).unwrap_or_else(|Spent| Deciding::only(Known::Open))
 }
 
-/// Removes each element, from the last to the first, that `do_it` does not need in order to return true.
+/// Returns a minimal subset of `all` such that the predicate `do_it` returns true for that subset. Tries to remove each
+/// element in turn, starting with the last.
 #[deprecated(
     since = "0.1.1",
     note = "`differences` already returns only the release-dependent rules that are needed to change the result"
@@ -354,12 +366,13 @@ pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
     needed
 }
 
-/// The search for why another Kafka release ends differently may always simulate this many events, even if the printed
-/// run has fewer. That takes a fraction of a second.
+/// The minimum event limit for the runs that find out why a scenario has a different result in another Kafka release.
+/// The limit applies even if the requested run itself has fewer events. Simulating this many events takes a fraction of
+/// a second.
 const MIN_SEARCH_EVENTS: u64 = 50_000;
 
-/// Returns the releases in the file's `verdicts` that are adjacent to this run's release and have a different result,
-/// each with the reason for the difference.
+/// Looks at the Kafka releases in the file's `verdicts` that come directly before and after the release of this run.
+/// Returns those in which the scenario has a different result, each with the cause of the difference.
 pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
@@ -374,8 +387,8 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
         .position(|era| era.release == result.era.release)
         .expect("the release of the run is in the list of releases");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
-    // The number of runs that `trial run` makes anyway to check the file's expected results. The search for the cause
-    // of a difference may cost as much.
+    // The number of runs that `trial run` needs in any case to check the results that the scenario file expects.
+    // Finding out why two Kafka releases give different results may cost at most the same number of runs.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
     let runs = Runs::new(
         ready,
@@ -397,13 +410,15 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
     found
 }
 
-/// Finds out why the release of the printed run and another release with a different expected result end differently.
-/// Returns `None` if there is no difference, or no release-dependent rule causes it. The cheapest checks come first.
+/// Finds out why a scenario has different results in two Kafka releases. `is` is the release that was just run, and
+/// `written` is another release with the result that the file expects for it. Returns `None` if there is no difference,
+/// or if no release-dependent rule causes the difference. The cheapest checks come first.
 fn explain_neighbour(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<Deciding>, Spent> {
     if runs.plain(is.0, 1)?.is_none_or(|other| !alike(&other, is.1)) {
         return Ok(Some(Deciding::only(Known::Chance)));
     }
-    // Before searching all release-dependent rules, try those that the file names as further reading (`read`).
+    // First try the release-dependent rules that the scenario file lists as further reading (`read`), because they are
+    // the likeliest cause. All other rules are tried afterwards.
     let (read, values) = (read_of(runs.ready), is.0.rules.values());
     for index in
         differing(runs.ready, is.0, written.0).into_iter().filter(|index| read.contains(values[*index].0))

@@ -14,7 +14,8 @@ use kafka::rules::original_name;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Search keywords, each with the scenarios that they should find, best first.
+/// Keywords for the search of built-in scenarios. Each keyword is listed with the scenarios that a search for it should
+/// find, best match first.
 const KEYWORDS: &[(&str, &[&str])] = &[
     ("begin beginner first start here introduction", FIRST),
     (
@@ -138,22 +139,24 @@ const KEYWORDS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// Words that the search ignores.
+/// Stop words, which are ignored when the built-in scenarios are searched for a user's question.
 const STOP_WORDS: &str = " a after all am an and any are as at be been but by can cannot could did do does for from get gets go \
     had happen happens has have how i if in into is it its kafka me message messages my no not of on one or our should so some that the their \
     them then there they this time to us use was we what when where whether which who why will with would you your ";
 
-/// The search weight of a word in a scenario's name, title or further reading (`read`). The next three constants are
-/// the weights for its `lesson` sentence, its settings and its other text.
+/// The weight of a word in a scenario's name, title or further reading (`read`), when scenarios are ranked for a user's
+/// question. The next three constants are the weights of a word in the scenario's `lesson` sentence, in its settings
+/// and in its other text.
 const TITLE: f64 = 3.0;
 const LESSON: f64 = 2.0;
 const SETTING: f64 = 1.5;
 const OTHER_TEXT: f64 = 0.5;
-/// The search weight of a keyword for the first scenario listed with it. Each later scenario gets slightly less.
+/// The weight of a search keyword (`KEYWORDS`) for the first scenario that is listed with that keyword. Each later
+/// scenario in the keyword's list gets a slightly lower weight.
 const TOPIC: f64 = 5.0;
 /// Scenarios that score less than this fraction of the best score are omitted from the search results.
 const MIN_RELATIVE_SCORE: f64 = 0.45;
-/// The maximum number of search results.
+/// The maximum number of built-in scenarios that are returned for a user's question.
 const MAX_RESULTS: usize = 7;
 
 /// A built-in scenario, as the search indexes it.
@@ -240,8 +243,9 @@ impl Story {
     }
 }
 
-/// Normalises an entry of a scenario's further reading (`read`). The result is a KIP or KAFKA number, or the original
-/// name of a release-dependent rule. Older files name a rule by its source file (`src/rules/truncation.rs`).
+/// Normalises an entry in a scenario's list of further reading (the key `read`). Returns a KIP or KAFKA number, or the
+/// original name of a release-dependent rule. Older scenario files refer to a rule by the path of its source file
+/// (`src/rules/truncation.rs`).
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
     file.map_or(original_name(read).to_owned(), |path| {
@@ -249,8 +253,8 @@ pub fn what_is_read(read: &str) -> String {
     })
 }
 
-/// Returns the scenarios that match a question, best first. If the question has KIP or KAFKA numbers, only scenarios
-/// that mention one of them match.
+/// Returns the built-in scenarios that match a user's question, best match first. If the question has KIP or KAFKA
+/// numbers, only scenarios that mention one of those numbers match.
 pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
     let known: BTreeSet<&str> = all.iter().flat_map(|story| story.words.keys().map(String::as_str)).collect();
     // Replace an unknown word with the nearest known word, to tolerate typos.
@@ -258,7 +262,8 @@ pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
         true => Some(word),
         false => near(&word, known.iter().copied().filter(|_| word.len() > 4)).map(str::to_owned),
     };
-    // Scenarios are indexed under the original names of release-dependent rules, so convert aliases in the question.
+    // The search index has only the original names of release-dependent rules. If the user's question has an alias of a
+    // rule, replace the alias with the original name.
     let question = &question.split_whitespace().map(original_name).collect::<Vec<_>>().join(" ");
     let numbers = issue_numbers(question);
     let asked: BTreeSet<String> =
@@ -298,7 +303,8 @@ fn issue_numbers(question: &str) -> Vec<String> {
     let mut numbers = Vec::new();
     for pair in parts.windows(2) {
         let (prefix, digits) = (pair[0], pair[1]);
-        // "Kafka 4.1" is a release, not an issue.
+        // After the word "kafka", only a number with three or more digits is a JIRA issue. In "Kafka 4.1" the number is
+        // a release.
         let is_issue = prefix == "kip" || (prefix == "kafka" && digits.len() > 2);
         if is_issue && digits.bytes().all(|byte| byte.is_ascii_digit()) {
             numbers.push(format!("{prefix}-{digits}"));

@@ -14,7 +14,7 @@ use kafka::era::Release;
 pub enum Cell {
     /// The run ended with these violations and losses, if any.
     Came(Verdict),
-    /// A run did not reach its end.
+    /// A run stopped before the end of its scenario.
     NotReached,
 }
 
@@ -31,7 +31,8 @@ impl Cell {
 /// A scenario's path relative to the directory, and its outcome in each release.
 pub type Row = (String, Vec<(Release, Cell)>);
 
-/// Returns the table rows with the results that the scenario files expect, in reading order.
+/// Returns the rows of the table of results by scenario and Kafka release, in the order of the course. The rows show
+/// the results that the scenario files expect.
 pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
     let cells = all.iter().map(|ready| {
         let cells = ready.eras.iter().zip(&ready.scenario().verdicts.0);
@@ -64,7 +65,7 @@ pub fn rows(
 fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
     let mut cells: Vec<&(Release, Cell)> = cells.iter().collect();
     cells.sort_by_key(|(release, _)| *release);
-    // Omit the patch number if only one release of that release line is listed.
+    // If the table lists only one Kafka release of a release line, omit its patch number: print `2.8` for `2.8.2`.
     let name = |release: Release| {
         let alike = cells.iter().filter(|(other, _)| other.line() == release.line());
         if alike.count() == 1 { release.line() } else { release.to_string() }

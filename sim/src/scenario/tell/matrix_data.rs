@@ -41,8 +41,8 @@ fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
     names.zip(('A'..='Z').chain('a'..='z')).collect()
 }
 
-/// Abbreviates the outcome of a scenario in one release: the letters of up to two violated properties, or the first
-/// letter and `+` if there are more.
+/// Abbreviates the outcome of a scenario in one Kafka release. Each violated property is shown as one letter. If more
+/// than two properties are violated, the result is the first property's letter followed by `+`.
 fn sign(cell: &Cell, letters: &BTreeMap<&str, char>) -> String {
     let Cell::Came(verdict) = cell else { return "?".to_owned() };
     let violated: Vec<char> =

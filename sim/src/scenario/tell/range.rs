@@ -9,9 +9,9 @@ pub struct Range {
     pub median: u64,
     /// The maximum value.
     pub most: u64,
-    /// The lowest seed that gave the minimum.
+    /// The lowest seed whose run had the minimum value of the statistic.
     pub seed_of_least: u64,
-    /// The lowest seed that gave the maximum.
+    /// The lowest seed whose run had the maximum value of the statistic.
     pub seed_of_most: u64,
 }
 

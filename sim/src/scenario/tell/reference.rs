@@ -26,8 +26,8 @@ const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` check
 const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides one without editing \
      the file. A file may also name other Kafka settings, but they have no effect on the simulation.";
 
-/// Keys that can appear next to a condition and that the schema does not describe. Each entry has the verb, the key and
-/// its description.
+/// Keys that a step can have next to its condition, such as `within`, but that have no description in the JSON Schema.
+/// Each entry has the step's verb, the key and a description.
 const CONDITION_OPTIONS: [(&str, &str, &str); 4] = [
     (
         "run_until",
@@ -64,12 +64,15 @@ const OF_TOPICS: [(&str, &str); 3] = [
 
 /// The keys that describe a consumer's application, with their defaults.
 const OF_APPLICATIONS: [(&str, &str); 9] = [
-    ("assign", "none; the partitions that a consumer without a group reads from the start of the run"),
-    ("from", "follows auto.offset.reset; or earliest, latest, an offset"),
-    ("subscribe", "none; the topics that a consumer with a group.id subscribes to"),
-    ("assignor", "follows partition.assignment.strategy; or a custom assignor"),
-    ("processing", "0; the time that the application takes to process each record"),
-    ("commits", "never (left to enable.auto.commit); or before-work, after-work, after-work-async"),
+    ("assign", "none. Lists the partitions that a consumer without a group reads from the start of the run"),
+    ("from", "as auto.offset.reset says. Other values: earliest, latest, an offset"),
+    ("subscribe", "none. Lists the topics that a consumer with a group.id subscribes to"),
+    ("assignor", "as partition.assignment.strategy says. Can be set to a custom assignor"),
+    ("processing", "0. Sets the time that the application takes to process each record"),
+    (
+        "commits",
+        "never (enable.auto.commit applies). Other values: before-work, after-work, after-work-async",
+    ),
     ("threads", "0: the polling thread processes the records"),
     ("pauses", "false: partitions are not paused while worker threads process their records"),
     ("once_per_key", "false: the application does not deduplicate records by key"),
@@ -166,8 +169,8 @@ pub fn settings(wanted: &str) -> Option<String> {
     text(parts, wanted)
 }
 
-/// Builds the help entry for one verb or condition of the JSON Schema. Returns `None` for an older name, which the
-/// entry of the newer name mentions.
+/// Builds the help entry for one verb or condition from the JSON Schema. Returns `None` for the older name of a verb or
+/// condition that has two names. The entry for the newer name mentions the older name.
 fn entry(schema: &Value, scope: Scope, form: &Value, examples: &Examples) -> Option<Entry> {
     let name = form["required"][0]
         .as_str()

@@ -1,5 +1,5 @@
-//! Formats the result of a run: as a readable story of its events, as a row in the table that compares releases, and as
-//! JSON.
+//! Formats the result of a run in three ways: as a readable log of its events (the story), as a row in the table that
+//! compares Kafka releases, and as JSON.
 
 use super::setup;
 use crate::checkers::client_side::{anomalies, duplicates_and_disorder};
@@ -16,15 +16,15 @@ use kafka::era::Era;
 use kafka::rules::Rules;
 use serde_json::{Value, json};
 
-/// The label for a run that did not meet an expectation of its scenario file, but continued because its settings were
-/// overridden.
+/// The label for a run in which an expectation of the scenario file was not met. Such a run continues instead of
+/// failing if the user has overridden the file's settings.
 pub const ELSEWHERE: &str = "not as in the file";
 
 /// The maximum total width of the columns for release-dependent rules in the table that compares releases. The rest of
 /// the page is for the outcome.
 const ROOM_FOR_RULES: usize = 72;
 
-/// Formats the recorded events of a run as a readable story, followed by the result of the run.
+/// Formats the recorded events of a run as a readable log (the story), followed by the run's violations and losses.
 pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     // The effect on clients is printed first, then the violations and losses.
     let mut verdict = vec![format!("clients: {}", result.figures.in_words())];
@@ -39,8 +39,8 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     }
     verdict.push(judged);
     verdict.extend(reasons);
-    // The sentence that says what the scenario teaches (`lesson`) applies only to the run that the file describes, not
-    // to one with overridden settings or one that ended early.
+    // The scenario's `lesson` sentence says what the scenario teaches. Print it only if the run went as the file
+    // describes. It may be wrong for a run with overridden settings, or for a run that ended early.
     let is_as_told = result.unmet.is_none() && ready.set.is_empty();
     let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
@@ -68,12 +68,13 @@ fn noticed_by_clients(result: &RunResult) -> Option<String> {
     (!told.is_empty()).then(|| format!("clients noticed: {}", told.join("; ")))
 }
 
-/// Formats the recorded events of a run as a readable story, up to the point where the run was aborted.
+/// Formats the recorded events of an aborted run as a readable log (the story), up to the point of the abort.
 pub fn story_so_far(ready: &ValidScenario, aborted: &Aborted, zoom: Zoom, color: bool) -> String {
     render_story(ready, &aborted.era, &aborted.world, None, Vec::new(), zoom, color)
 }
 
-/// Formats the recorded events of a run that an observer stopped early as a readable story, without a final result.
+/// Formats the recorded events of a run as a readable log (the story), for a run that an observer callback stopped
+/// early. No final result is printed.
 pub fn story_until(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     render_story(ready, &result.era, &result.world, None, Vec::new(), zoom, color)
 }
@@ -89,10 +90,11 @@ fn render_story(
 ) -> String {
     let scenario = ready.scenario();
     let own = Rules::of(era.release).values();
-    // The heading lists only the release-dependent rules whose values differ from the release's own values.
+    // The heading of the output lists only the overridden release-dependent rules, whose values differ from those of
+    // the real Kafka release.
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
-    // Print these lines in the heading, so that the user sees the cluster set-up before any question that the scenario
-    // asks (`ask`).
+    // Print these lines in the heading of the output. The user then sees the cluster set-up before the first question
+    // that an `ask` step prints.
     let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
     tell(&StoryInput {
         title: &scenario.title,
@@ -119,7 +121,8 @@ pub fn judged(result: &RunResult) -> String {
     summarise(result, Vec::new())
 }
 
-/// Describes the result of a run without the names and counts of lost records, for grouping the runs of many seeds.
+/// Describes the result of a run without saying which records were lost, or how many. Runs with different seeds are
+/// grouped by this description.
 pub fn judged_alike(result: &RunResult) -> String {
     let lost = (!result.verdict.loses.is_empty()).then(|| match causes(result) {
         Some(causes) => format!("loses records by {causes}"),
@@ -128,7 +131,8 @@ pub fn judged_alike(result: &RunResult) -> String {
     with_violations(result, lost.into_iter().collect())
 }
 
-/// Lists the losses and the effect on clients first, then the violations.
+/// Summarises a run in one line: first the lost records and the effect on clients (`damage`), then the violated
+/// properties.
 fn summarise(result: &RunResult, damage: Vec<String>) -> String {
     with_violations(result, losses(result).into_iter().chain(damage).collect())
 }
@@ -143,7 +147,8 @@ fn with_violations(result: &RunResult, mut parts: Vec<String>) -> String {
     parts.join("; ")
 }
 
-/// Describes the lost records and the settings that allow the losses, even if these differ between records.
+/// Describes the lost records, and the settings under which Kafka allows their loss. Different records may have been
+/// lost under different settings.
 fn losses(result: &RunResult) -> Option<String> {
     let lost = result.verdict.losses()?;
     match causes(result) {
@@ -152,8 +157,8 @@ fn losses(result: &RunResult) -> Option<String> {
     }
 }
 
-/// Returns the settings, such as `acks=1`, under which Kafka allows the run's lost records. Returns `None` if any loss
-/// has no such cause.
+/// Returns the settings or faults, such as `acks=1`, under which Kafka allows the record losses that occurred in this
+/// run. Returns `None` if any record was lost without such a cause.
 fn causes(result: &RunResult) -> Option<String> {
     let mut causes: Vec<Option<&str>> = result.audit.lost().map(|(_, declared)| declared).collect();
     causes.sort_unstable();
@@ -169,13 +174,13 @@ pub fn compared_by(result: &RunResult) -> Vec<(&'static str, u64)> {
     numbers
 }
 
-/// Returns the file's expectations that a run did not meet, whether it continued or ended. Such a run has not tested
-/// what the file describes.
+/// Returns the expectations of the scenario file that a run did not meet. They are returned both if the run continued
+/// after them and if it ended early. A run with an unmet expectation has not tested what the file describes.
 pub fn left_the_file(result: &RunResult) -> impl Iterator<Item = &Unmet> {
     result.missed.iter().chain(&result.not_reached)
 }
 
-/// Formats the results of [`left_the_file`] as lines of text.
+/// Formats the expectations that a run did not meet (see [`left_the_file`]) as lines of text.
 pub fn left_the_file_in_words(result: &RunResult) -> Vec<String> {
     let told: Vec<String> = left_the_file(result).map(Unmet::to_string).collect();
     told.iter().flat_map(|unmet| unmet.lines()).map(str::to_owned).collect()
@@ -187,7 +192,8 @@ pub fn is_broken(result: &RunResult) -> bool {
     !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
 }
 
-/// Returns the names of the records that were written and not lost, in the order in which they were sent.
+/// Returns the values that identify the records which were written and not lost, in the order in which the records were
+/// sent.
 fn kept(result: &RunResult) -> String {
     let mut kept = Vec::new();
     let mut others = 0;
@@ -206,8 +212,9 @@ fn kept(result: &RunResult) -> String {
 /// Formats the table that compares Kafka releases. Adjacent releases with the same outcome share a row, which shows the
 /// values of release-dependent rules, the records that were not lost, and the result.
 ///
-/// Rules that cause a difference between results come first, then other rules that were applied. The text below the
-/// table lists the rules that did not fit, and which rule causes which difference.
+/// Each release-dependent rule in the table has a column. The rules that cause a difference between results come first,
+/// then the other rules that were applied in the runs. The text below the table lists the rules that did not fit, and
+/// says which rule causes which difference.
 pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     let deciding = if ready.set.is_empty() { differences_of_eras(ready, results) } else { Vec::new() };
     let decided = |rule: &str| {
@@ -310,7 +317,8 @@ fn rows_of_eras(ready: &ValidScenario, results: &[RunResult], columns: &[usize])
 /// Merges the rows of adjacent releases with the same contents: `2.0.1 – 2.4.1`.
 fn merge_adjacent_rows(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     runs.sort_by_key(|(era, _)| era.release);
-    // A run in which the clients use a different release than the brokers keeps its own table row.
+    // If the clients of a run use a different Kafka release than the brokers, do not merge the run's table row with
+    // other rows.
     let is_whole = |era: &Era| era.to_string() == era.release.to_string();
     let alike =
         runs.chunk_by(|(era, row), (next, other)| row[1..] == other[1..] && is_whole(era) && is_whole(next));
@@ -341,7 +349,7 @@ fn in_json(unmet: &Unmet) -> Value {
     json!({ "what": unmet.what, "instead": unmet.instead, "place": unmet.place })
 }
 
-/// Returns the result of a run and the story of its events as JSON.
+/// Returns the result of a run and the readable log of its events (the story) as JSON.
 pub fn json_with_story(
     ready: &ValidScenario,
     result: &RunResult,

@@ -64,7 +64,8 @@ fn topic_items(spec: &TopicSpec) -> Vec<String> {
 /// Returns a client's entry in the file as `name=value` items.
 fn client_items(spec: &ClientSpec) -> Vec<String> {
     let Ok(Value::Object(fields)) = serde_json::to_value(spec) else { return Vec::new() };
-    // The consumer's start position is omitted, because the first fetch in the printed run shows it.
+    // Omit the consumer's start position (`from`) from this description. The user sees that position in the consumer's
+    // first fetch, which is printed later.
     let fields = fields.iter().filter(|(name, _)| name.as_str() != "from");
     fields.map(|(name, value)| format!("{name}={}", format_value(value))).collect()
 }
@@ -76,7 +77,8 @@ fn format_value(value: &Value) -> String {
             format!("{} and {} more", format_value(&items[0]), items.len() - 1)
         }
         Value::Array(items) => items.iter().map(format_value).collect::<Vec<String>>().join(","),
-        // The definition of a custom assignor is too long for the heading.
+        // Print "custom" for a custom assignor, because its full definition is too long for the heading of the run's
+        // output.
         Value::Object(_) => "custom".to_owned(),
         other => other.to_string(),
     }

@@ -1,4 +1,5 @@
-//! Runs the variations listed in a scenario's `what_if`, and prints one table of what fails in each.
+//! Runs the variations of a scenario that its `what_if` key lists. Prints one table that shows the violations and
+//! losses of each variation.
 //!
 //! A variation changes the release, settings or release-dependent rules, or several of these. Like every run with
 //! overridden settings ([`crate::scenario::given`]), a variation continues after a failed expectation.
@@ -22,7 +23,7 @@ use std::sync::Arc;
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct WhatIf {
-    /// A description of the variation, which labels its row in the table.
+    /// A description of this variation of the scenario. It is the label of the variation's row in the table of results.
     pub say: String,
     /// The release to run, instead of the first release in `verdicts`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -62,7 +63,8 @@ struct Outcome {
     noticed: String,
 }
 
-/// The column headings for undelivered records. A column is shown if any run has a non-zero value.
+/// The headings of the table columns that count undelivered records. Each column is shown only if its count is not zero
+/// in some run.
 const DAMAGE: [&str; 4] = ["failed", "unanswered", "never sent", "still under way"];
 
 impl Outcome {
@@ -100,7 +102,7 @@ pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult) -> String {
     let loses = all().any(|came| !came.verdict.loses.is_empty());
     let damage: Vec<usize> =
         (0..DAMAGE.len()).filter(|column| all().any(|came| came.damage[*column] > 0)).collect();
-    // Omit the column if clients observe the same anomalies in every run.
+    // Show the "clients notice" column only if the runs differ in the anomalies that clients observe.
     let notices = all().any(|came| came.noticed != rows[0].2.as_ref().map_or("", |came| &came.noticed));
     let heads = ["what if", "era"].into_iter().chain(properties.iter().copied());
     let heads = heads.chain(loses.then_some("loses")).chain(damage.iter().map(|column| DAMAGE[*column]));

@@ -53,8 +53,8 @@ impl Scope {
         self.names(word).map_or(word, |(original, _)| original)
     }
 
-    /// Returns the JSON pointers to the parts of the scenario schema that list this kind of keyword (top-level keys,
-    /// verbs, conditions or disk faults). The main part comes first.
+    /// Returns JSON pointers to the parts of the scenario schema that list this kind of keyword. The kinds are
+    /// top-level keys, verbs, conditions and disk faults. The first pointer is to the main list.
     pub fn schema_pointers(self) -> &'static [&'static str] {
         match self {
             Scope::File => &[""],
@@ -65,8 +65,8 @@ impl Scope {
     }
 }
 
-/// Returns whether `word` is the alias of `original`, which is the name of a release-dependent rule or any keyword of
-/// scenario files.
+/// Returns whether `word` is the alias of `original`. `original` may be the name of a release-dependent rule, or any
+/// keyword of the scenario file format.
 pub fn is_plain_name(word: &str, original: &str) -> bool {
     plain_name(original) == Some(word) || ALIASES.iter().any(|alias| alias.1 == original && alias.2 == word)
 }
@@ -79,7 +79,8 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// Creates a converter from aliases to original key names, for one JSON object in this part of a scenario file.
+    /// Creates a converter that replaces key aliases with the original key names in one JSON object. `scope` says which
+    /// part of the scenario file contains the object.
     pub fn new(scope: Scope) -> Keys {
         Keys { scope, seen: Vec::new() }
     }
@@ -98,8 +99,8 @@ impl Keys {
     }
 }
 
-/// Adds every keyword alias to the JSON Schema of scenario files, before its original name. The alias gets the
-/// description.
+/// Adds the alias of every keyword to the JSON Schema of scenario files. Each alias is inserted before the keyword's
+/// original name, and the keyword's description moves to the alias.
 pub fn add_to_schema(schema: &mut Value) {
     for (scope, original, plain) in ALIASES.iter().copied() {
         for pointer in scope.schema_pointers() {
@@ -111,8 +112,8 @@ pub fn add_to_schema(schema: &mut Value) {
     }
 }
 
-/// Adds a copy of an enum variant to a JSON Schema, under its alias `plain`. Returns false if `schema` has no variant
-/// `original`.
+/// Adds an alias for an enum variant to a JSON Schema, by copying the variant `original` under the name `plain`.
+/// Returns false if `schema` has no variant `original`.
 fn add_variant(schema: &mut Value, original: &str, plain: &str) -> bool {
     let Some(forms) = schema.get_mut("oneOf").and_then(Value::as_array_mut) else { return false };
     let is_variant = |form: &Value| form["const"] == original || form["required"][0] == original;
@@ -131,8 +132,8 @@ fn add_variant(schema: &mut Value, original: &str, plain: &str) -> bool {
     true
 }
 
-/// Adds a copy of an optional key under its alias `plain`, to the schema of an object or of every variant of an enum.
-/// The schema then rejects an object that has both names.
+/// Adds an alias for an optional key to a JSON Schema, by copying the key under the name `plain`. If the schema is that
+/// of an enum, the alias is added to every variant. The schema then rejects an object that has both names.
 fn add_optional_key(schema: &mut Value, original: &str, plain: &str) {
     let add = |object: &mut Value| {
         let properties = object["properties"].as_object_mut().expect("the schema describes an object");
@@ -150,7 +151,8 @@ fn add_optional_key(schema: &mut Value, original: &str, plain: &str) {
     schema["not"] = json!({ "anyOf": rejected });
 }
 
-/// Replaces the schema's description of a keyword's original name with a reference to its alias.
+/// In the JSON Schema, replaces the description of a keyword's original name with a sentence that refers to the
+/// keyword's alias.
 fn describe_as_older(schema: &mut Value, plain: &str) {
     schema["description"] = format!("The older name of `{plain}`.").into();
 }

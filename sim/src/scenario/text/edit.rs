@@ -1,4 +1,4 @@
-//! Edits steps by the names that they mention: removes or renames a node, a topic or a partition.
+//! Removes a node, a topic or a partition from the steps of a scenario, or renames it in those steps.
 //!
 //! The functions work on the JSON of a step, where a name is a string or a key: `broker-1`, `t-0`, `leader of t-0`.
 //! Broker ids appear as numbers only under a few known keys.
@@ -25,8 +25,9 @@ pub fn mentions(step: &Step, is: &dyn Fn(&str) -> bool) -> bool {
     walk(&json(step), is)
 }
 
-/// Returns the steps without those that mention a name which matches `is`. If the name is in a list with other
-/// elements, only that element is removed.
+/// Returns a copy of the steps without any name for which the predicate `is` returns true. A step that mentions such a
+/// name is removed. If the name is only one of several elements of a list, the step stays and only that element is
+/// removed.
 pub fn without(steps: &[Step], is: &dyn Fn(&str) -> bool) -> Vec<Step> {
     fn trim(value: &Value, is: &dyn Fn(&str) -> bool) -> Option<Value> {
         match value {
@@ -51,8 +52,8 @@ pub fn without(steps: &[Step], is: &dyn Fn(&str) -> bool) -> Vec<Step> {
     trimmed.filter_map(|value| serde_json::from_value(value).ok()).collect()
 }
 
-/// Returns the scenario with names mapped by `name` and broker ids mapped by `id`. `None` if the result cannot be
-/// parsed as a scenario.
+/// Returns a copy of the scenario in which each name is replaced using the function `name`, and each broker id using
+/// the function `id`. Returns `None` if the copy cannot be parsed as a scenario.
 pub fn renamed(
     scenario: &Scenario,
     name: &dyn Fn(&str) -> Option<String>,

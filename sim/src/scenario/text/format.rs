@@ -66,8 +66,9 @@ pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
 
 /// Converts steps from format 1. Returns whether any step changed.
 ///
-/// `drop` becomes `hold`. If a `release` ends the `drop`, it becomes a `delay` that outlasts the run, because `release`
-/// would deliver held messages, while dropped messages stay lost.
+/// A `drop` step becomes a `hold` step. There is one exception: if a `release` step ends the `drop`, the `drop` becomes
+/// a `delay` that is longer than the run. A `hold` would be wrong there, because `release` delivers held messages,
+/// whereas dropped messages must stay lost.
 fn convert_from_format_1(steps: &mut [Step]) -> bool {
     let mut released = Vec::new();
     each_step(steps, &mut |step| {
@@ -114,8 +115,9 @@ fn has_number(parsed: &Parsed) -> bool {
     parsed.positions.exactly(&Path::default().key(KEY)).is_some()
 }
 
-/// Detects the format of a scenario file that has no format number. If the file uses `drop`, it is run in formats 1 and
-/// 2. It is read as format 1 if only that format gives its expected results.
+/// Detects the format of a scenario file that has no format number. If the file has a `drop` step, the scenario is run
+/// once as format 1 and once as format 2. The file is read as format 1 if only the format 1 run gives the results that
+/// the file expects.
 pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if has_number(&parsed) {
         return parsed;

@@ -1,7 +1,8 @@
 //! Reports several errors of one file at once.
 //!
-//! Further errors are found by removing the invalid part and checking again. The removal must not cause new errors, so
-//! only whole steps or sections are removed, and each check uses the names of the original file.
+//! After an error is found, the invalid part is removed and the file is checked again. The removal must not cause new
+//! errors. Therefore only whole steps or sections are removed, and the names that the original file defines stay
+//! defined in every check.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
@@ -34,7 +35,8 @@ pub fn all(
 fn leave_out(scenario: &mut Scenario, path: &Path) -> bool {
     let [Segment::Key(steps), Segment::Index(index), ..] = path.segments() else { return false };
     let Some(step) = scenario.steps.get_mut(*index).filter(|_| steps == "steps") else { return false };
-    // Removing an `ask` or an `answer` would make its counterpart invalid.
+    // Do not replace an `ask` or `answer` step. They must come in pairs, so removing one would cause a new error at the
+    // other.
     if matches!(step, Step::Ask(_) | Step::Answer(_)) {
         return false;
     }
@@ -66,8 +68,9 @@ pub fn in_grammar(
         let blank = text[bytes.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' });
         let blank: String = blank.collect();
         let room = " ".repeat(instead.len());
-        // Stop if the placeholder is longer than the invalid text that it should replace, or if that text is already
-        // the placeholder.
+        // The invalid text is overwritten with the placeholder `instead`, so that parsing can find further errors. Stop
+        // looking for errors if the placeholder does not fit into that text, or if the text already equals the
+        // placeholder.
         if !blank.contains(&room) || text[bytes.clone()].trim() == instead {
             break;
         }

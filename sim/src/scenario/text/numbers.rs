@@ -60,7 +60,7 @@ pub(super) fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     found
 }
 
-/// Returns the schema of one key or list element within `form`.
+/// Returns the part of the JSON Schema `form` that describes one key of an object, or the elements of a list.
 pub(super) fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
     match segment {
         Segment::Key(key) => {

@@ -25,8 +25,9 @@ pub struct Parsed {
     pub positions: Arc<Positions>,
 }
 
-/// Parses the text of a scenario. A file that uses `drop` and has no format number is also run, to detect its format.
-/// [`ValidScenario::warnings`](crate::scenario::validate::Ready::warnings) reports if that is the older format.
+/// Parses the text of a scenario. If the file has a `drop` step and no format number, the scenario is also run, to
+/// detect which format the file uses. If that is the older format,
+/// [`ValidScenario::warnings`](crate::scenario::validate::Ready::warnings) includes a warning.
 ///
 /// # Errors
 /// The first problem in the text.
@@ -143,7 +144,8 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
     let end = source.byte_of(error.line(), error.column());
     let place = token_before(json, end);
     let problem = match parts(said) {
-        // A recording of a real cluster starts with one of these JSON keys.
+        // The user may have passed a recording of a real cluster instead of a scenario. Such a recording starts with
+        // one of these JSON keys.
         SerdeMessage::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
                 .help(format!("replay the recording with `trial compare {}`", source.name))
@@ -192,7 +194,8 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         }
         SerdeMessage::Plain(text) => Problem::new(in_json_terms(text, path)),
     };
-    // The message already names the unknown key, so the path omits it.
+    // The error message already names the unknown key, so remove that key from the end of the JSON path that is
+    // printed.
     let whole = path.to_string();
     let around = match parts(said) {
         SerdeMessage::Unknown { given, .. } => {
@@ -258,7 +261,7 @@ fn invalid_token(text: &str, path: &Path, said: &str, place: Range<usize>) -> Ra
     if !matches!(text.get(place.clone()), Some("}" | "]" | ",")) {
         return place;
     }
-    // If the path leads to a scalar, that scalar is the invalid value.
+    // If the JSON path of the error leads to a scalar, report that scalar as the invalid value.
     let value = Positions::of(text).find(path);
     if !path.segments().is_empty() && !text[value.clone()].starts_with(['{', '[']) {
         return value;

@@ -120,7 +120,8 @@ impl Problem {
         let mut text = String::new();
         let rendered = handler.render_report(&mut text, report.as_ref());
         rendered.expect("writing to a string does not fail");
-        // Replace miette's symbol with `error:`, which users and scripts search for.
+        // The diagnostics library `miette` starts the message with a symbol. Replace that symbol with `error:`, which
+        // users and scripts search for.
         let text = text.replacen('×', "error:", 1);
         let text = text.trim_start();
         let lines: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();

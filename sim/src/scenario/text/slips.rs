@@ -105,7 +105,8 @@ pub fn almost_json(
     Some((Problem::new(what).help(help), range))
 }
 
-/// Common synonyms, each with the verbs or conditions to suggest for it.
+/// Words that users may write by mistake for a scenario verb or condition, each with the valid names that the error
+/// message suggests.
 const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("stop", &["shutdown", "kill", "pause"]),
     ("terminate", &["shutdown", "kill"]),
@@ -171,7 +172,8 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("down", &["not"]),
 ];
 
-/// Suffixes that users add to a verb although they belong in its argument, as in `kill_broker`.
+/// Suffixes that users mistakenly append to the verb of a step, as in `kill_broker`. The target belongs in the verb's
+/// argument.
 const ARGUMENT_SUFFIXES: [&str; 6] = ["_broker", "_brokers", "_node", "_leader", "_consumer", "_network"];
 
 /// Returns the names in `known` for which the unknown name `given` is a common synonym.

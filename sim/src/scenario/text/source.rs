@@ -189,8 +189,8 @@ pub enum Segment {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Path(Arc<PathNode>);
 
-/// A node of a path, linked to its parent. Validation builds a path for every value but reads it only for an error, so
-/// the segments are collected lazily.
+/// One segment of a JSON path, with a link to its parent path. Validation builds a path for every value, but reads a
+/// path only to report an error. The list of segments is therefore built only when it is needed.
 #[derive(Debug, Default)]
 struct PathNode {
     last: Option<(Path, Segment)>,
@@ -263,8 +263,8 @@ pub(super) struct ValueSpan {
 }
 
 impl ValueSpan {
-    /// Returns the child of this JSON value at `segment`. Paths use the original key names, so a key is also looked up
-    /// under its alias.
+    /// Returns the child of this JSON value at `segment`. A path always has the original name of a key, but the file
+    /// may use the key's alias, so both names are tried.
     fn child(&self, segment: &Segment) -> Option<&ValueSpan> {
         let is_alias = |part: &Segment| match (part, segment) {
             (Segment::Key(written), Segment::Key(original)) => is_plain_name(written, original),
@@ -307,7 +307,7 @@ impl Positions {
         for segment in path.segments() {
             match spot.child(segment) {
                 Some(part) => spot = part,
-                // A list of one element may be written without brackets.
+                // The file may write a list of one element without brackets. Element 0 is then the value itself.
                 None if *segment == Segment::Index(0) => {}
                 None => break,
             }

@@ -167,7 +167,8 @@ pub(super) fn respell_names(scenario: &mut Scenario) {
     });
 }
 
-/// Makes a schema accept the spellings of values that [`respelled`] accepts.
+/// Extends a JSON Schema so that it accepts the same alternative spellings of values, such as quoted numbers, as
+/// [`respelled`].
 pub(in crate::scenario) fn widen(schema: &mut Schema) {
     transform_subschemas(&mut widen, schema);
     let form = schema.as_value();

@@ -133,8 +133,8 @@ impl<'de, E: Error> VariantAccess<'de> for Unit<E> {
     }
 }
 
-/// A deserializer for an enum whose unit variants are strings and whose other variants are objects with one entry.
-/// The scope selects which aliases are accepted for the variant names.
+/// A deserializer for an enum whose unit variants are written as strings and whose other variants are written as
+/// objects with one entry. Its `Scope` determines which aliases are accepted for the variant names.
 pub struct WordOrEntry<D>(pub D, pub Scope);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {

@@ -15,18 +15,19 @@ use std::marker::PhantomData;
 
 /// An enum whose values are written as objects with one entry.
 pub trait Tagged: Sized {
-    /// A sentence for error messages that says how a value is written.
+    /// The text with which error messages describe the expected JSON form of this enum.
     const WHAT: &'static str;
-    /// The kind of keyword that this object's keys are, such as verbs or conditions. It decides which aliases are
-    /// accepted for the keys.
+    /// Which kind of keyword the keys of this JSON object are, for example verbs or conditions. Each kind of keyword
+    /// has its own aliases.
     const SCOPE: Scope;
 
     /// Deserializes the enum from the entry that names its variant.
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error>;
 }
 
-/// Reads an enum from a JSON object in which one key names the variant. Each key is first passed, under its original
-/// name, to the callback `other`, which returns whether it read the value. The one remaining key is the variant.
+/// Reads an enum from a JSON object in which one key names the variant. Each key is first offered to the callback
+/// `other`, with an alias replaced by the original name. The callback returns true if it has read the key's value. The
+/// one key that the callback does not read is the variant.
 pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     map: &mut A,
     mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -49,8 +50,8 @@ pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     found.ok_or_else(|| A::Error::custom(format!("a key is missing: {}", T::WHAT)))
 }
 
-/// Returns a hint for the error message if `key` was written next to a step's verb but belongs inside the verb's
-/// argument. For other keys, returns `expected`.
+/// Returns the hint for an error about the unexpected JSON key `key`. If the user wrote the key next to a step's verb,
+/// but it belongs inside the verb's argument, the hint says so. For any other key, the hint is `expected`.
 fn nesting<'a>(key: &str, expected: &'a str) -> &'a str {
     match key {
         "survives" => {
@@ -93,7 +94,7 @@ pub fn once<'de, T: Deserialize<'de>, A: MapAccess<'de>>(
 pub struct Entry<'a, A> {
     /// The key of the entry.
     pub key: String,
-    /// The object, positioned at the value of the entry.
+    /// The deserializer of the enclosing JSON object. The next item that it reads is the value of this entry.
     pub map: &'a mut A,
 }
 

@@ -19,8 +19,8 @@ pub fn write(scenario: &Scenario) -> String {
     harmless_page(&layout(&entries(scenario)), false).into_owned()
 }
 
-/// Returns the text of a scenario file without its format number. Printed `trial replay` commands contain a hash of
-/// this text, so the text must never change.
+/// Returns the text of a scenario file without its format number. The `trial replay` commands that Trial prints contain
+/// a hash of this text. The text for a given scenario must therefore be the same in all versions of Trial.
 pub(crate) fn without_format(scenario: &Scenario) -> String {
     let mut entries = entries(scenario);
     entries.shift_remove(super::format::KEY);
@@ -30,8 +30,8 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
-        // The order of keys has no meaning in a scenario file. The release whose run is printed by default must
-        // therefore be named explicitly, in the key `told`.
+        // In memory, the first entry of `verdicts` is the Kafka release whose run is printed by default. In a file the
+        // order of keys has no meaning, so write that release explicitly in the key `told`.
         return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
     let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");

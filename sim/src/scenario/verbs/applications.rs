@@ -104,7 +104,7 @@ pub struct Workload {
 
 objects!(Produce, Consume, Workload);
 
-/// Describes a consumer's start position, for the printed story of the run.
+/// Describes a consumer's start position in words, for the output of the run.
 pub(in crate::scenario) fn describe_start(start: StartAt) -> String {
     match start {
         StartAt::Reset => "the auto.offset.reset position".to_owned(),
@@ -371,7 +371,9 @@ impl Verb<Role> for verb::Resend {
         let (node, called) = run.process_in(whom, &[Status::Up, Status::Paused], &at.argument)?;
         let (values, commands) = run.sends.again(node, &run.world.checks.ledger);
         let what = if values.is_empty() { "nothing".to_owned() } else { values.join(", ") };
-        run.heading(&format!("{called} resends its records with no result yet: {what}"));
+        run.heading(&format!(
+            "{called} resends the records that are neither acknowledged nor failed: {what}"
+        ));
         commands.into_iter().for_each(|command| run.world.command(node, command));
         Ok(())
     }

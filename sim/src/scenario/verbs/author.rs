@@ -1,4 +1,5 @@
-//! The scenario steps that print the author's own text in the story of a run: `say`, `ask` and `answer`.
+//! The scenario steps `say`, `ask` and `answer`, which add text written by the scenario's author to the output of a
+//! run.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::sentence;
@@ -11,7 +12,8 @@ use crate::trace::recorder::Voice;
 
 fn say(run: &mut Runner<'_>, voice: Voice, sentence: &Sentence) -> Result<(), Stop> {
     if let Some(text) = sentence.text(run.era) {
-        // With `--set`, the result of the run may differ from the text of the file's `answer` step.
+        // The text of an `answer` step describes a run with the file's own settings. With `--set` the run may end
+        // differently, so mark the text as applying to the file's settings.
         let is_of_the_file = voice == Voice::Answers && !run.ready.set.is_empty();
         let before = if is_of_the_file { "(with the file's settings) " } else { "" };
         run.world.recorder.say(voice, &format!("{before}{text}"));

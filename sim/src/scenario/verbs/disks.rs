@@ -161,7 +161,8 @@ impl Verb<PowerOff> for verb::PowerOff {
         role(names, &off.node, NodeKinds::Processes, &path.key("node"))
     }
 
-    /// Unflushed data is lost immediately, so no time has to pass.
+    /// A power loss discards unflushed data immediately, so the step has an effect even if no virtual time passes after
+    /// it.
     fn needs_time(_: &PowerOff) -> bool {
         false
     }

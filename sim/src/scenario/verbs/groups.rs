@@ -86,8 +86,8 @@ fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
     by.0.iter().filter_map(|name| run.world.nodes.find(name)).collect()
 }
 
-/// Returns `why` as the reason that a scenario step has no effect, if `is_unchanged` returns true for every client that
-/// the step names. Otherwise returns `None`.
+/// Returns the message `why` if the predicate `is_unchanged` is true for every client that a scenario step names. The
+/// message explains why the step has no effect. Returns `None` if the step changes any client.
 fn idle(
     run: &Runner<'_>,
     by: &Many<String>,

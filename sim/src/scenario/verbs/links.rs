@@ -98,7 +98,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     };
     let (sources, from) = side(from, at.argument.key("from"))?;
     let (targets, mut to) = side(to, at.argument.key("to"))?;
-    // A node that is on both sides of the link is printed only once.
+    // If a node is on both sides of the network link, print its name only once.
     if targets.len() > 1 && sources.iter().all(|node| targets.contains(node)) {
         to.retain(|name| !from.contains(name));
         if from.len() > 1 {
@@ -140,8 +140,8 @@ fn links(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, both: bool) -> Ve
     there.iter().copied().chain(back).collect()
 }
 
-/// Checks that the faults which earlier steps injected on these network links have had an effect. Called before a step
-/// changes the links.
+/// Called before a scenario step changes these network links. Checks that the faults which earlier steps injected on
+/// the same links have had an effect by now.
 fn check_earlier_faults(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
     run.settle(earlier, |needs| match needs {
         Needs::Links(_, links) => links.iter().any(|link| changing.contains(link)),

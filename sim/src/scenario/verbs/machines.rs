@@ -134,8 +134,8 @@ impl Verb<SkewClock> for verb::SkewClock {
     }
 }
 
-/// Returns the error of a node's wall clock in milliseconds. The clock of the ZooKeeper machine is the reference,
-/// because no step can change it.
+/// Returns how many milliseconds a node's wall clock is ahead of the true time. The clock of the ZooKeeper machine
+/// gives the true time, because no scenario step can change that clock.
 fn clock_error_ms(run: &Runner<'_>, node: NodeId) -> i64 {
     run.world.wall_clock(node).0 - run.world.wall_clock(NodeId::ZOOKEEPER).0
 }

@@ -114,7 +114,8 @@ impl Messages {
             return Err((path.key("api"), problem.help(help).help(ALLOW)));
         }
         let has = |era| whole.releases(era).any(|release| api.newest_version(release).is_some());
-        // It is enough that one release has the API: the step may be meant for only some of the releases.
+        // The API needs to exist in only one of the scenario's Kafka releases, because the step may be meant for only
+        // some of them.
         let (false, Some(era)) = (whole.eras.iter().any(has), whole.eras.first()) else { return Ok(()) };
         let problem = Problem::new(format!("Kafka {era} has no {} API, so no message can match", api.name()));
         let mut with_it = RELEASES.iter().filter(|release| api.newest_version(**release).is_some());
@@ -154,8 +155,8 @@ impl Messages {
     }
 }
 
-/// Returns what the latest `hold`, `delay` or `drop` step needs in order to have an effect: at least one message must
-/// match.
+/// Returns the requirement for the most recent `hold`, `delay` or `drop` step to have an effect. At least one message
+/// must match the step's filter.
 fn needs_a_match(run: &Runner<'_>) -> Option<Needs> {
     run.message_rules.last().map(|(_, rule)| Needs::Message(*rule))
 }
@@ -275,7 +276,8 @@ impl Verb<String> for verb::Release {
     }
 
     fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        // In a run that skips impossible steps, the `hold`, `delay` or `drop` with this name may have been skipped.
+        // No `hold`, `delay` or `drop` with this name may be active, even in a valid scenario: a run that skips
+        // impossible steps may have skipped it.
         let is_known = run.message_rules.iter().any(|(own, _)| own.as_deref() == Some(name));
         if run.is_lenient() && name != "all" && !is_known {
             let problem = Problem::new(format!("no active `hold`, `delay` or `drop` has the name `{name}`"));

@@ -72,8 +72,8 @@ pub(in crate::scenario) trait Verb<Argument> {
     /// Checks that everything the step refers to exists, and that its numbers are within limits.
     fn check(argument: &Argument, names: &Names, path: &Path) -> Result<(), Found>;
 
-    /// Checks that the release and the cluster type (ZooKeeper or KRaft) support the step. The error names an
-    /// alternative.
+    /// Checks that the Kafka release and the cluster type (ZooKeeper or KRaft) support the step. If they do not, the
+    /// error message suggests what to use instead.
     fn exists(argument: &Argument, cluster: &Cluster<'_>) -> Result<(), Problem> {
         Ok(())
     }
@@ -103,15 +103,17 @@ pub(in crate::scenario) trait Verb<Argument> {
         true
     }
 
-    /// Checks that the earlier steps which this step undoes have had an effect. For example, `heal` undoes `cut`.
+    /// Called before a step that undoes earlier steps, as `heal` undoes `cut`. Checks that those earlier steps have had
+    /// an effect by now.
     fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut InVain) {}
 
-    /// Returns the reason why the step would change nothing at this point, or `None` if it would change something.
+    /// Returns why executing the step now would change nothing, for example because the cluster is already in the
+    /// requested state. Returns `None` if the step would change something.
     fn idle(argument: &Argument, run: &Runner<'_>) -> Option<String> {
         None
     }
 
-    /// Executes the step, and adds its heading to the printed story of the run.
+    /// Executes the step, and adds a heading that describes the step to the printed output of the run.
     fn act(argument: &Argument, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop>;
 
     /// Returns what must happen after the step for it to count as having had an effect.
@@ -250,7 +252,7 @@ macro_rules! verbs {
 }
 
 verbs! {
-    /// Prints a sentence in the story of the run. Takes a string, or a map from release to string.
+    /// Prints a sentence among the events of the run. Takes a string, or a map from release to string.
     Say(Sentence) = "say", Words;
     /// Prints a question to the reader, before the run shows the outcome. Takes a string, or a map from release to
     /// string.
@@ -395,7 +397,8 @@ verbs! {
     Delay(Delay) = "delay", Fault;
     /// Drops the messages that match `api`, `from` and `to`. Each dropped message breaks its connection.
     Drop(Messages) = "drop", Fault;
-    /// Ends a `hold`, `delay` or `drop`. Takes the name that the step was given with `as`, or `all`.
+    /// Ends the effect of an earlier `hold`, `delay` or `drop` step. Takes the name in that step's `as` key, or `all`
+    /// to end all such steps.
     Release(String) = "release", Fault;
     /// Injects a `fault` into the disk `at` a broker or controller, or ends a fault.
     Disk(DiskStep) = "disk", Fault;
@@ -406,7 +409,7 @@ verbs! {
     /// Asserts that one or more conditions hold at this point. If one does not, the run fails and is reported as "not
     /// reached".
     Expect(Many<Condition>) = "expect", Words;
-    /// Waits for a condition in the background while the scenario continues. The steps in `do` run once, at the first
-    /// event after which the condition holds, or a duration `after` that event.
+    /// Waits for a condition in the background while the scenario continues. The steps in `do` run once, as soon as the
+    /// condition holds after an event. If `after` gives a duration, they run that much later.
     When(When) = "when", Trigger;
 }

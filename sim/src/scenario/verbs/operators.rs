@@ -171,7 +171,8 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         if create.refused.is_some() {
             return Ok(());
         }
-        // Earlier steps may refer to partitions of a deleted topic that had this name and more partitions.
+        // A deleted topic with the same name may have had more partitions, and earlier steps may refer to those
+        // partitions. Keep the larger partition count so that those steps stay valid.
         let earlier = names.topics.get(&create.topic).copied().unwrap_or(0);
         let partitions = names.with_defaults(&create.spec).partition_count();
         let known = names.topics.insert(create.topic.clone(), partitions.max(earlier));
@@ -230,8 +231,8 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         if add.refused.is_some() {
             return Ok(());
         }
-        // This counts the topic's existing partitions a second time in the scenario's total number of partitions. The
-        // overestimate matters only if that total is close to its limit.
+        // This call adds all the topic's partitions to the scenario's partition total, so the partitions that already
+        // exist are counted twice. The overestimate matters only if the total is close to its limit.
         let factor = add.assignment.iter().flatten().map(Vec::len).max().unwrap_or(names.brokers.len());
         size.partitions(add.partitions.max(0) as u64, factor.min(3) as u64, &path.key("partitions"))
     }
@@ -266,7 +267,8 @@ fn has_settings(run: &Runner<'_>, set: &SetTopic) -> bool {
         let own: Vec<(String, String)> = own.into_iter().collect();
         defaults.as_ref().ok().and_then(|defaults| defaults.topic_defaults.with(&era, &own).ok())
     };
-    // For a setting that Trial does not model, the effective values cannot be compared.
+    // If Trial does not model one of the settings, it cannot tell whether the effective value changes. Treat that as a
+    // change.
     let mut names = set.settings.0.iter().map(|(name, _)| name);
     names.all(|name| config::has_an_effect(ConfigKind::Topic, name)) && with(own) == with(changed)
 }
@@ -286,7 +288,7 @@ impl Verb<SetTopic> for verb::Set {
         for (name, value) in &set.settings.0 {
             let value = match value {
                 Some(Setting(value)) => value.clone(),
-                // For a setting that is being removed, only its name is checked.
+                // If the step removes a setting, there is no value to validate, so check only the setting's name.
                 None if config::default_of(ConfigKind::Topic, &topics.era, name).is_some() => continue,
                 None => String::new(),
             };

@@ -246,8 +246,8 @@ fn in_words(conditions: &[Condition]) -> String {
     conditions.iter().map(Condition::to_string).collect::<Vec<_>>().join("; ")
 }
 
-/// Adds the actual state to the printed story of the run: a replica table for each partition in a `replica` condition,
-/// and the measured values of `waited` and `metric` conditions.
+/// Prints the actual state of what a condition checks, in the output of the run. For a `replica` condition this is a
+/// table of the partition's replicas. For a `waited` or `metric` condition it is the measured value.
 fn show(expected: &[Condition], run: &mut Runner<'_>) {
     let mut shown: Vec<TopicPartition> = Vec::new();
     for condition in expected {

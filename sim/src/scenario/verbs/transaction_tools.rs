@@ -1,5 +1,5 @@
 //! The scenario steps for `kafka-transactions.sh`, which inspects and aborts transactions. The tool's output is printed
-//! in the story of the run.
+//! among the events of the run.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::partition_at;

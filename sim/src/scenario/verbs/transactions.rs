@@ -94,9 +94,9 @@ fn call_kind(step: &Step, name: &str) -> Option<CallKind> {
     by.0.iter().any(|one| one == name).then_some(call_kind)
 }
 
-/// Returns whether the transactional producer's call `wanted` (such as `beginTransaction`) may be in effect when the
-/// step at `path` runs. That requires a step that makes the call, and no later step that ends it. Steps nested in
-/// `when` may run at any time.
+/// Returns whether a transactional producer may be in the state that its call `wanted` (such as `beginTransaction`)
+/// creates, when the step at `path` runs. That requires an earlier step that makes the call, and no step in between
+/// that ends the state. Steps nested in `when` are assumed to run at any time.
 fn can_have_called(whole: &EffectContext<'_>, name: &str, wanted: CallKind, path: &Path) -> bool {
     /// The number of segments in the JSON path of a step that is not nested in another step: `steps` and an index.
     const AT_THE_TOP: usize = 2;
@@ -105,8 +105,8 @@ fn can_have_called(whole: &EffectContext<'_>, name: &str, wanted: CallKind, path
         Some(Segment::Index(number)) => *number,
         _ => 0,
     };
-    // The steps are listed in file order. The search for the step that contains `path` can therefore stop at the last
-    // step with the same top-level index.
+    // `whole.steps` is in file order, so a binary search finds the last step with the same top-level index as `path`.
+    // The step that contains `path` cannot come after that step.
     let end = whole.steps.partition_point(|(_, of)| number(of) <= number(path));
     let is_here = |of: &Path| path.segments().starts_with(of.segments());
     let here =
@@ -120,7 +120,8 @@ fn can_have_called(whole: &EffectContext<'_>, name: &str, wanted: CallKind, path
     if wanted != CallKind::Begins {
         return before.iter().any(is_wanted);
     }
-    // A commit may throw, after which the application retries the commit or aborts the transaction.
+    // A commit may throw an exception, and the application then retries the commit or aborts the transaction. A
+    // `commit` or `abort` step is therefore still valid after an earlier `commit` step.
     let ends = matches!(call_kind(step, name), Some(CallKind::Commits | CallKind::Aborts));
     let decides = |(step, of): &&(&Step, Path)| match call_kind(step, name) {
         Some(CallKind::Begins) => true,
@@ -205,7 +206,7 @@ macro_rules! calls {
     )*};
 }
 
-/// The precondition check for `init`, which has no precondition.
+/// A check that always succeeds. It is used for the `init` step, which needs no earlier transactional call.
 fn no_precondition(_: &EffectContext<'_>, _: &Many<String>, _: &Path) -> Result<(), Found> {
     Ok(())
 }

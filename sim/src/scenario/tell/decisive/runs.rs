@@ -7,7 +7,8 @@ use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 use std::cell::{Cell, RefCell};
 
-/// The error that the runs have used up their shared limit of simulated events.
+/// The error that is returned when the runs which compare Kafka releases have together reached their limit of simulated
+/// events.
 pub struct Spent;
 
 /// Runs one scenario in different releases and with different seeds, and caches the results.
@@ -15,16 +16,16 @@ pub struct Runs<'a> {
     /// The validated scenario.
     pub ready: &'a ValidScenario,
     seed: u64,
-    /// The expected number of events in one run of the scenario: the highest count among the runs that are already
-    /// known.
+    /// An estimate of the number of events in one run of the scenario. It is the highest event count among the
+    /// completed runs that were passed to [`Runs::new`].
     usual: u64,
     /// The number of events that further runs may still simulate, or `None` if there is no limit.
     left: Cell<Option<u64>>,
     known: RefCell<Vec<(Era, u64, Option<Verdict>)>>,
 }
 
-/// A multiplier and a constant. One run may simulate the event count of a typical run times the multiplier, plus the
-/// constant.
+/// The event limit of each run that compares Kafka releases, as a pair `(multiplier, constant)`. The limit is
+/// `multiplier * n + constant`, where `n` is the number of events in a typical run of the scenario.
 const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl<'a> Runs<'a> {
@@ -37,7 +38,8 @@ impl<'a> Runs<'a> {
         Runs { ready, seed, usual, left: Cell::new(most), known: RefCell::new(known.collect()) }
     }
 
-    /// Returns the result of the scenario in the release `era`, run with the base seed plus `more`.
+    /// Runs the scenario in the Kafka release `era` with the seed `self.seed + more`, and returns the violations and
+    /// losses. The result is cached.
     pub fn plain(&self, era: &Era, more: u64) -> Result<Option<Verdict>, Spent> {
         let seed = self.seed.wrapping_add(more);
         let is_it = |(known, from, _): &&(Era, u64, Option<Verdict>)| known == era && *from == seed;
@@ -49,8 +51,8 @@ impl<'a> Runs<'a> {
         Ok(verdict)
     }
 
-    /// Returns the result of the scenario in the release `era`, with some release-dependent rules set as in the release
-    /// `other`. `taken` lists the indexes of those rules.
+    /// Runs the scenario in the Kafka release `era`, with some release-dependent rules set as in the release `other`,
+    /// and returns the result. `taken` lists the indexes of those rules.
     pub fn with(&self, era: &Era, other: &Era, taken: &[usize], more: u64) -> Result<Option<Verdict>, Spent> {
         let (values, mut era) = (other.rules.values(), era.clone());
         for index in taken {
@@ -63,8 +65,8 @@ impl<'a> Runs<'a> {
     fn run(&self, era: &Era, seed: u64) -> Result<Option<Verdict>, Spent> {
         let events = match self.left.get() {
             Some(left) if left < self.usual => return Err(Spent),
-            // Allow a quarter more events than a typical run has, so that a run that is slightly longer with another
-            // seed can finish.
+            // Allow 25% more events than a typical run of the scenario has. A run with another seed may need slightly
+            // more events, and should still finish.
             Some(left) => left.max(self.usual + self.usual / 4),
             None => self.usual * PATIENCE.0 + PATIENCE.1,
         };

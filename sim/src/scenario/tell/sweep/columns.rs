@@ -1,5 +1,5 @@
-//! The columns of the table that compares runs with different settings (a sweep): the statistic in each column, and
-//! when the column is shown.
+//! The columns of the table that compares runs with different settings (a sweep). This module defines the statistic in
+//! each column, and the condition under which the column is shown.
 
 use super::Measured;
 use crate::figures::kinds;
@@ -7,7 +7,7 @@ use crate::metrics::Value;
 use kafka::time::Micros;
 use serde_json::Value as Json;
 
-/// When a column is shown.
+/// The condition under which a column appears in the table that compares runs with different settings.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Visibility {
     /// The column is shown whenever the table has room for it. Used for the statistics that matter most to clients,
@@ -40,7 +40,8 @@ pub(super) struct Column {
     /// Whether higher values are better, so that the minimum is the worst value.
     pub is_gain: bool,
     unit: Unit,
-    /// The explanation printed below the table. Empty if the heading needs none.
+    /// The explanation of this column, which is printed below the table. Empty if the column heading is
+    /// self-explanatory.
     pub means: &'static str,
     /// Extracts the statistic from a run. Returns `None` if there was nothing to measure.
     pub value: fn(&Measured) -> Option<u64>,
@@ -136,7 +137,7 @@ pub(super) const COLUMNS: [Column; 23] = [
         .means("records written per second, averaged over the whole scenario, including waits"),
     detail("longest below min ISR", "longest_below_min_isr_us", |came| Some(came.figures.below_min_isr().0))
         .time()
-        .means("the longest time that a partition had fewer in-sync replicas than min.insync.replicas"),
+        .means("the longest time for which a partition's ISR was smaller than min.insync.replicas"),
     detail("mean wait", "mean_wait_us", |came| came.figures.mean_wait.map(|wait| wait.0)).time(),
     detail("per batch", "records_per_batch", |came| records_per_batch(came.story.batches))
         .rate()

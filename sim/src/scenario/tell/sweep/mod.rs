@@ -3,10 +3,10 @@
 //! The values override the file's settings ([`crate::scenario::given`]), so the file's expected results do not apply. A
 //! run continues after a failed expectation, which is reported in the `as expected` column and below the table.
 //!
-//! The effects on clients come first, because a setting with which nothing is written is not safe ([`crate::figures`]):
-//! lost, failed and unanswered records, the longest wait for a send to complete, and the time without a leader. Other
-//! statistics get a column only if they differ between rows. Occasional problems (duplicates, partitions that a group
-//! did not read) get a column if any run has them.
+//! The first columns show the effects on clients ([`crate::figures`]): lost, failed and unanswered records, the longest
+//! wait for a send to complete, and the time without a leader. They come first so that a setting does not look safe
+//! only because nothing was written. Other statistics get a column only if they differ between rows. Occasional
+//! problems (duplicates, partitions that a group did not read) get a column if any run has them.
 //!
 //! With many seeds, each value has three rows: the median, maximum and minimum of every statistic ([`Spread`]). Rates
 //! are averaged over the whole run after cluster startup, in virtual time. A record that is neither acknowledged nor
@@ -32,7 +32,8 @@ use serde_json::{Value as Json, json};
 use sheet::Line;
 use std::collections::BTreeSet;
 
-/// The maximum number of combinations of setting values that one sweep runs. More are assumed to be a mistake.
+/// The maximum number of combinations of setting values with which one command runs a scenario. A request for more
+/// combinations is assumed to be a mistake.
 const MOST_RUNS: usize = 1000;
 
 /// The name of a setting, and the values to run the scenario with, in order.
@@ -65,7 +66,8 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     Ok(points)
 }
 
-/// The values that the chart comparing settings shows for one run: what happened to the records, and the longest waits.
+/// The values of one run that are drawn in the chart that compares settings: what happened to the records, and the
+/// longest waits.
 pub struct Bars {
     /// The number of records that were written and not lost.
     pub kept: u64,
@@ -152,7 +154,8 @@ impl Row {
             "missed": missed.iter().map(Unmet::to_string).collect::<Vec<_>>(),
         });
         if let (Json::Object(object), Json::Object(run)) = (&mut object, json) {
-            // A run with overridden settings has no expected result to compare with.
+            // The expected result in the scenario file does not apply to a run with overridden settings, so there is
+            // nothing to compare.
             let left_out = ["expected", "as_expected", "differences", "unmet"];
             let told = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
             object.extend(told.map(|(key, value)| (key.clone(), value.clone())));
@@ -160,7 +163,7 @@ impl Row {
         object
     }
 
-    /// Returns the values for the chart, or `None` if the run was aborted.
+    /// Returns the values of this run for the chart that compares settings, or `None` if the run was aborted.
     pub fn bars(&self) -> Option<Bars> {
         self.came.as_ref().map(|Measured { figures, .. }| Bars {
             kept: figures.written.saturating_sub(figures.lost),
@@ -211,10 +214,11 @@ pub fn text(rows: &[Row]) -> String {
     text + &left(missed)
 }
 
-/// Lists the expectations of the scenario file that runs did not meet. Each input item has three parts: the overridden
-/// settings, a text with the number of runs and a seed, and the unmet conditions.
+/// Lists the expectations of the scenario file that some runs did not meet. Each input item has three parts. The first
+/// is the overridden settings, the second is a text with the number of affected runs and an example seed, and the third
+/// is the unmet conditions.
 fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
-    // Settings with the same unmet expectations are listed together.
+    // If several combinations of settings failed the same expectations, list those combinations together.
     let mut left: Vec<(Vec<String>, String)> = Vec::new();
     for (given, of, missed) in runs {
         let given: Vec<String> = given.iter().map(|(name, value)| format!("{name}={value}")).collect();

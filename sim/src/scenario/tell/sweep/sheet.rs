@@ -1,5 +1,5 @@
-//! Lays out the table that compares runs with different settings: chooses the columns that fit the page, and writes the
-//! notes below the table.
+//! Lays out the table that compares runs with different settings. This module chooses the columns that fit the page
+//! width, and writes the footnotes below the table.
 
 use super::columns::{COLUMNS, Column, Visibility};
 use crate::trace::layout::{PAGE, page, table, wrapped};
@@ -9,7 +9,8 @@ pub(super) struct Line {
     /// The values of the settings for this line of the table. The strings are empty if the previous line already shows
     /// the values.
     pub given: Vec<String>,
-    /// For a line that summarises several runs, the statistic that it shows, such as `median`.
+    /// If this table line summarises runs with several seeds, the name of the statistic that the line shows, such as
+    /// `median`.
     pub label: Option<&'static str>,
     /// One cell for each column of [`COLUMNS`], or `None` if the run was aborted.
     pub cells: Option<Vec<String>>,
@@ -29,12 +30,13 @@ struct Choice<'a> {
     names: &'a [String],
     lines: &'a [Line],
     shown: Vec<usize>,
-    /// The columns with the same value in every row. They are listed below the table.
+    /// The columns that have the same value in every row. Each is printed once below the table instead of in the table.
     same: Vec<usize>,
     /// The columns omitted for lack of room.
     left_out: Vec<usize>,
-    /// The value that all rows have in the `as expected` column. Set only if that column does not fit in the table, and
-    /// its value is printed below the table instead.
+    /// The value that all rows share in the `as expected` column, which says whether a run met the scenario's
+    /// expectations. This field is set only if the column does not fit in the table. The value is then printed below
+    /// the table.
     all_expected: Option<String>,
 }
 
@@ -120,7 +122,7 @@ impl Choice<'_> {
         }
     }
 
-    /// Returns the notes about columns that are printed below the table.
+    /// Returns the footnotes that are printed below the table, such as which columns were omitted.
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         let heads = |columns: &[usize]| {

@@ -36,7 +36,7 @@ impl Sample {
     }
 }
 
-/// A group of runs with the same result.
+/// A group of runs, each with a different seed, that had the same violations and losses.
 struct Kind<'a> {
     verdict: &'a str,
     runs: usize,
@@ -68,7 +68,8 @@ impl Spread {
         Range::of(figures)
     }
 
-    /// Groups the runs by result. Results with a violation or a loss come first, then the most frequent.
+    /// Groups the runs by their violations and losses. Groups that have a violation or a loss come first, and larger
+    /// groups come before smaller ones.
     fn kinds(&self) -> Vec<Kind<'_>> {
         let mut kinds: Vec<Kind<'_>> = Vec::new();
         for Sample { seed, verdict, .. } in &self.samples {
@@ -82,7 +83,8 @@ impl Spread {
         kinds
     }
 
-    /// Returns the number of runs that did not meet the file's expectations, and the first such run.
+    /// Returns how many runs did not meet the expectations of the scenario file, and also returns the first of those
+    /// runs.
     fn missed(&self) -> (usize, Option<&Sample>) {
         let mut missed = self.samples.iter().filter(|sample| !sample.missed.is_empty());
         let first = missed.next();
@@ -100,7 +102,8 @@ impl Spread {
         let cells = |of: &dyn Fn(&Column, &Range) -> ValueWithSeed| {
             let cell = |(column, range): (&Column, &Option<Range>)| match range {
                 None => "-".to_owned(),
-                // Print no example seed if the value, as displayed, is the same for all seeds.
+                // The table shows a seed next to a value, so that the user can rerun that case. Omit the seed if the
+                // displayed value is the same for all seeds.
                 Some(range) => match of(column, range) {
                     (value, Some(seed))
                         if column.text(Some(range.least)) != column.text(Some(range.most)) =>
@@ -185,8 +188,9 @@ impl Spread {
     }
 }
 
-/// Returns the settings and seed of a run that the user may want to inspect. Takes the first statistic that varies with
-/// the seed, and the settings with which it varies most. The seed is that of the worst run with those settings.
+/// Chooses one run to suggest to the user for inspection, and returns its settings and seed. It first finds the first
+/// statistic that varies with the seed. It then chooses the settings under which that statistic varies most, and the
+/// seed that gave the worst value with those settings.
 pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     let furthest = |(place, column): (usize, &Column)| {
         let ranges = spreads.iter().filter_map(|spread| Some((spread, spread.range(place)?)));
