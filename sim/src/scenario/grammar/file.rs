@@ -111,7 +111,7 @@ pub enum Ties {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
 pub enum Phases {
-    /// With every seed, timers start as in a cluster that has just started.
+    /// Timers have no random offsets, as in a cluster that has just started.
     #[default]
     Fixed,
     /// Timers have random offsets that depend on the seed, as in a cluster that has been up for a long time. Seed 0

@@ -105,8 +105,8 @@ impl Runner<'_> {
         self.triggers.rest = None;
         let fired = self.check_triggers();
         self.triggers.find_next_due();
-        // Check the `when` steps again, because the steps that one of them just ran may have made the condition of
-        // another true.
+        // Later checks of the waiting `when` steps may be skipped only if none fired now. A `when` step that fired may
+        // have made the condition of another `when` step true.
         if !fired? {
             self.triggers.rest =
                 self.triggers.idle_until().map(|until| (self.world.version(LooksAt::ALL), until));

@@ -276,8 +276,8 @@ impl Verb<String> for verb::Release {
     }
 
     fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        // No `hold`, `delay` or `drop` with this name may be active, even in a valid scenario: a run that skips
-        // impossible steps may have skipped it.
+        // In a run that skips impossible steps, the `hold`, `delay` or `drop` step with this name may have been
+        // skipped. This `release` step is then impossible too.
         let is_known = run.message_rules.iter().any(|(own, _)| own.as_deref() == Some(name));
         if run.is_lenient() && name != "all" && !is_known {
             let problem = Problem::new(format!("no active `hold`, `delay` or `drop` has the name `{name}`"));
