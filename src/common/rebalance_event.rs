@@ -10,9 +10,11 @@ pub enum RebalanceEvent {
     Revoked(Vec<TopicPartition>),
     /// These partitions are lost, and may already belong to another member (`onPartitionsLost`).
     Lost(Vec<TopicPartition>),
-    /// These partitions are newly assigned. With those that the consumer kept, they are its whole assignment.
+    /// These partitions are newly assigned to the consumer. Its whole assignment consists of these partitions and the
+    /// partitions that it kept.
     Assigned(Vec<TopicPartition>),
-    /// The consumer keeps reading these partitions, unaware that other members own them (rule `joined-when`).
+    /// The consumer keeps reading these partitions although other members own them, because it has not noticed the
+    /// rebalance (rule `joined-when`).
     ReadsOn(Vec<TopicPartition>),
     /// `poll` throws an exception with this message.
     Threw(String),

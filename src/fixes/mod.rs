@@ -42,7 +42,7 @@ pub struct Fix {
     pub after: &'static str,
     /// The location of the fix in Kafka's source.
     pub place: &'static str,
-    /// The optional last column of the fix's line: `kraft` (only KRaft clusters have the bug), `price` (the change
+    /// The optional last column in the table of fixes: `kraft` (only KRaft clusters have the bug), `price` (the change
     /// makes something worse), or empty.
     mark: &'static str,
 }
@@ -74,7 +74,8 @@ pub enum Here {
     Rules(Vec<&'static str>),
     /// The simulator models the fix as a setting whose default differs by release.
     Settings,
-    /// The simulator's code models the fix by release, but has no named rule that a scenario could override.
+    /// The simulator models the fix for the releases that have it, but has no named rule for it that a scenario could
+    /// override.
     Code,
     /// The fix is not modelled, for this reason.
     Left(WhyNot),
@@ -142,7 +143,7 @@ impl Fix {
         &ALL
     }
 
-    /// Returns whether `release` has the bug, that is, behaves as described in `before`.
+    /// Returns whether `release` has the bug, which means that it behaves as the field `before` describes.
     pub fn is_flaw_of(&self, release: Release) -> bool {
         let has_part = !self.is_of_quorum() || Era::of(release).has_quorum();
         let has_come = self.introduced.is_empty() || release.has_change(&self.introduced);

@@ -23,7 +23,7 @@ fn a_fix_counts_from_its_first_release_on_each_branch() {
     {
         assert_eq!(deleted_topic.is_flaw_of(release(of)), is_missing, "{of}: {deleted_topic:?}");
     }
-    // A release branch (2.5) between two branches that have the fix (2.4 and 2.6) does not have it.
+    // A fix that is listed only for the release branches 2.4 and 2.6 is missing from 2.5, the branch between them.
     let branches = [release("2.4.1"), release("2.6.0")];
     let has = |of: &str| release(of).has_change(&branches);
     assert_eq!(["2.4.0", "2.4.1", "2.5.1", "2.6.0", "3.0.0"].map(has), [false, true, false, true, true]);

@@ -3,7 +3,7 @@
 //!
 //! | field              | since           | purpose                                                                  |
 //! |--------------------|-----------------|--------------------------------------------------------------------------|
-//! | ack_when_committed | 1 (KAFKA-19078) | a sender that the new majority needs cannot wait for the commit          |
+//! | ack_when_committed | 1 (KAFKA-19078) | false if the commit needs the sender itself, which therefore cannot wait |
 
 use crate::command::OperatorError;
 use crate::common::Voter;

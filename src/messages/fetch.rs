@@ -137,8 +137,8 @@ pub struct FetchResponse {
     pub session: i32,
     /// The data of each partition, in request order. An incremental response lists only the partitions with changes.
     pub partitions: Vec<FetchedPartition>,
-    /// The total size in bytes of the partial batches in the response: a broker fills the response up to the size
-    /// limits, and the client discards an incomplete last batch. Counted only for consumers.
+    /// The total size in bytes of the partial batches in the response. A broker fills the response up to the size
+    /// limits, and the client discards an incomplete last batch. The simulator counts these bytes only for consumers.
     pub cut_off: u64,
 }
 
@@ -207,7 +207,7 @@ impl FetchMetadata {
         FetchMetadata { epoch: self.epoch.checked_add(1).unwrap_or(1), ..self }
     }
 
-    /// Returns the session id and epoch of a request that closes this fetch session and creates a new one.
+    /// Returns the session id and epoch for a Fetch request that closes this fetch session and creates a new one.
     pub fn anew(self) -> FetchMetadata {
         FetchMetadata { epoch: 0, ..self }
     }

@@ -69,7 +69,7 @@ pub struct ProduceRequest {
     pub acks: Acks,
     /// How long the broker may wait for replication: the producer's `request.timeout.ms`.
     pub timeout: Micros,
-    /// One batch (the limit in Kafka too) or one message set for each partition.
+    /// For each partition, one batch or one message set. Kafka also allows only one batch per partition.
     pub partitions: Vec<(TopicPartition, RecordSet)>,
     /// The ids of the partitions' topics, where the producer knows them.
     pub topic_ids: Vec<(Topic, TopicId)>,

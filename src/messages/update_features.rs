@@ -14,9 +14,9 @@ pub const VERSIONS: &[(Release, i16)] =
 /// The direction in which a feature level may change (`FeatureUpdate.UpgradeType`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum UpgradeType {
-    /// The level may only increase.
+    /// The feature level may only increase.
     Upgrade,
-    /// The level may decrease if no metadata is lost.
+    /// The feature level may decrease if no metadata is lost.
     SafeDowngrade,
     /// The level may decrease even if metadata is lost.
     UnsafeDowngrade,

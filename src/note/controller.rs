@@ -137,8 +137,8 @@ notes! {
             /// Whether the leader was elected from outside the ISR, which accepts data loss.
             unclean: bool,
         },
-        /// The leader balance check found that a broker does not lead all partitions for which it is the preferred
-        /// replica.
+        /// The leader balance check found a broker that is the preferred replica of some partitions, but not their
+        /// leader.
         Imbalance {
             /// The broker that is the preferred replica.
             broker: BrokerId,

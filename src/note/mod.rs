@@ -62,8 +62,8 @@ pub enum Note {
     Transaction(Arc<str>, TransactionNote),
     /// An event of a producer, a consumer or an admin client.
     Client(ClientNote),
-    /// Reports that behaviour which differs between Kafka releases (a rule) decided an outcome. Used if no other event
-    /// names the rule.
+    /// Reports that an outcome depended on a behaviour that differs between Kafka releases (a rule). This event is used
+    /// only if no other event names that rule.
     Ruled(Decided),
 }
 

@@ -117,7 +117,7 @@ notes! {
 }
 
 impl QuorumNote {
-    /// Returns the release-dependent rule that decided this event, if any.
+    /// Returns the release-dependent rule that caused this event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             QuorumNote::RegistrationRefused { decided, .. } => Some(*decided),

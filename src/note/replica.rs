@@ -38,8 +38,8 @@ notes! {
             epoch: LeaderEpoch,
             /// The unchanged leader.
             leader: BrokerId,
-            /// The value of the release-dependent rule `same-leader`, which decides whether a follower skips the
-            /// become-follower transition if its leader is unchanged.
+            /// Which variant of the release-dependent rule `same-leader` applied. This rule decides whether a follower
+            /// skips the become-follower transition if its leader is unchanged.
             decided: Decided,
         },
         /// The replica rejected a control request.
@@ -82,8 +82,9 @@ notes! {
             /// The ISR members that the leader did not wait for, because they are not assigned to the partition any
             /// more.
             forgotten: Vec<BrokerId>,
-            /// The value of the release-dependent rule `leaving-members`, which decides whether the high watermark
-            /// waits for ISR members that are not assigned replicas. `None` if the ISR has no such members.
+            /// Which variant of the release-dependent rule `leaving-members` applied. This rule decides whether the
+            /// high watermark waits for ISR members that are not assigned replicas. `None` if the ISR has no such
+            /// members.
             decided: Option<Decided>,
         },
         /// The replica's log start offset advanced. The records below it are deleted.
@@ -94,8 +95,9 @@ notes! {
             to: Offset,
             /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
-            /// The value of the release-dependent rule `deletion-policy`, which decides when DeleteRecords checks
-            /// `cleanup.policy`. Set only if the deletion violates the topic's cleanup policy.
+            /// Which variant of the release-dependent rule `deletion-policy` applied. This rule decides when
+            /// DeleteRecords checks `cleanup.policy`. The field is set only if the deletion violates the topic's
+            /// cleanup policy.
             decided: Option<Decided>,
         },
         /// The leader rejected a DeleteRecords request.
@@ -125,8 +127,8 @@ notes! {
         FetcherEnded {
             /// The leader that the thread fetched from.
             leader: BrokerId,
-            /// The value of the release-dependent rule `batch-below-start`, which decides what a follower does with a
-            /// batch that starts below its log start offset.
+            /// Which variant of the release-dependent rule `batch-below-start` applied. This rule decides what a
+            /// follower does with a batch that starts below its log start offset.
             decided: Decided,
         },
         /// The follower requested the end offset of a leader epoch from its leader (OffsetsForLeaderEpoch).
@@ -162,8 +164,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The proposed ISR.
             to: Vec<BrokerId>,
-            /// The value of the release-dependent rule `isr-writer`, which decides whether the leader or the controller
-            /// writes an ISR change.
+            /// Which variant of the release-dependent rule `isr-writer` applied. This rule decides whether the leader
+            /// or the controller writes an ISR change.
             decided: Decided,
         },
         /// The ISR lost members.
@@ -179,7 +181,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// The value of the release-dependent rule `isr-admission`, which decides when a follower may join the ISR.
+            /// Which variant of the release-dependent rule `isr-admission` applied. This rule decides when a follower
+            /// may join the ISR.
             decided: Decided,
         },
         /// The leader's ISR change was rejected ("Cached zkVersion not equal", INVALID_UPDATE_VERSION,
@@ -221,8 +224,8 @@ notes! {
             replica: BrokerId,
             /// The offset at which the follower's log diverges from the leader's log.
             end_offset: Offset,
-            /// The value of the release-dependent rule `diverging-fetch`, which decides whether the leader records the
-            /// fetch offset of a diverged follower as its log end offset.
+            /// Which variant of the release-dependent rule `diverging-fetch` applied. This rule decides whether the
+            /// leader records the fetch offset of a diverged follower as that follower's log end offset.
             decided: Decided,
         },
         /// The leader rejected this follower's fetch.

@@ -40,8 +40,8 @@ pub enum Value {
 /// Values with their names, in the order in which the reported event declares its fields.
 pub type Fields = Vec<(&'static str, Value)>;
 
-/// What is needed to print names in the fields of an event. The names of errors and APIs depend on the Kafka release,
-/// and the names of nodes depend on the simulated cluster.
+/// The context that is needed to print the fields of an event. The names of errors and APIs depend on the Kafka
+/// release, and the names of nodes depend on the simulated cluster.
 pub struct Naming<'a> {
     /// The release of the node that reported the event.
     pub era: &'a Era,

@@ -13,8 +13,8 @@
 
 use crate::era::{Release, ReleaseRange};
 
-/// Declares a rule (a behaviour that differs between Kafka releases): its description and subject, and the name, KIP or
-/// KAFKA number and release ranges of each variant.
+/// Declares a rule: a behaviour that differs between Kafka releases. The declaration has the rule's description and
+/// subject. Each variant has a name, a KIP or KAFKA number, and release ranges.
 macro_rules! rule {
     ($(#[doc = $doc:literal])* $rule:ident($rule_name:literal, $subject:ident) {
         $($(#[doc = $value_doc:literal])* $value:ident($name:literal, $source:literal, [$($range:expr),* $(,)?])),* $(,)?
@@ -60,7 +60,7 @@ pub mod transaction;
 // belongs to.
 pub use {broker::*, client::*, controller::*, group::*, leader::*, replica::*, transaction::*};
 
-/// One value of a release-dependent rule, as data: a behaviour that Kafka has had, with the releases that have it.
+/// Describes one variant of a release-dependent rule: a behaviour that Kafka has had, and the releases that have it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RuleValue {
     /// The name of this behaviour in scenario files and in reports, such as `to-epoch-end`.
@@ -120,7 +120,7 @@ subjects! {
 pub trait Rule: Copy + Eq + 'static {
     /// The name of the release-dependent rule in scenario files and in reports, such as `truncation`.
     const NAME: &'static str;
-    /// A sentence that says which behaviour of Kafka the rule decides.
+    /// A sentence that says which behaviour of Kafka this release-dependent rule selects.
     const ABOUT: &'static str;
     /// The subject, such as replication, under which this release-dependent rule is listed.
     const SUBJECT: Subject;
@@ -150,12 +150,13 @@ pub trait Rule: Copy + Eq + 'static {
     }
 }
 
-/// A release-dependent rule as data: for `trial eras --list`, for error messages and for the scenario schema.
+/// The description of a release-dependent rule. It is used by `trial eras --list`, in error messages and in the
+/// scenario schema.
 #[derive(Clone, Debug)]
 pub struct RuleInfo {
     /// The name of the release-dependent rule, such as `truncation`.
     pub name: &'static str,
-    /// A sentence that says which behaviour of Kafka the rule decides.
+    /// A sentence that says which behaviour of Kafka this release-dependent rule selects.
     pub about: &'static str,
     /// The subject, such as replication, under which this release-dependent rule is listed.
     pub subject: Subject,
@@ -184,7 +185,7 @@ pub enum UnknownRule {
     Value {
         /// The name of the release-dependent rule.
         rule: &'static str,
-        /// The name that was given as the rule's value, and that the rule does not have.
+        /// The name that was given as the value. The release-dependent rule has no value with this name.
         given: String,
     },
 }
@@ -226,7 +227,8 @@ pub fn original_name(rule: &str) -> &str {
 
 macro_rules! rules {
     ($($field:ident: $rule:path,)*) => {
-        /// The value of every release-dependent rule: how one Kafka release behaves, with any overrides.
+        /// The selected variant of every release-dependent rule. Together they describe how one Kafka release behaves,
+        /// including any overrides from the scenario.
         #[derive(Copy, Clone, PartialEq, Eq, Hash, Debug)]
         pub struct Rules { $(#[doc = concat!("See [`", stringify!($rule), "`].")] pub $field: $rule,)* }
 

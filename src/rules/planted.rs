@@ -15,10 +15,10 @@
 use crate::ids::Offset;
 
 rule! {
-    /// Which bug is deliberately planted in the brokers, the controller or the clients, to test that a checker detects
-    /// it. No release has one.
+    /// Which bug is deliberately injected into the brokers, the controller or the clients, to test that a checker
+    /// detects the bug. No Kafka release has any of these bugs.
     Planted("planted", Planted) {
-        /// No bug is deliberately planted in the brokers, the controller or the clients.
+        /// No bug is deliberately injected into the brokers, the controller or the clients.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
         /// A broker accepts requests from a controller with a stale controller epoch.
         OldControllerAccepted("old-controller-accepted", "no release", []),
@@ -50,8 +50,8 @@ rule! {
         IsrOverAnyVersion("isr-over-any-version", "no release", []),
         /// A leader acknowledges an `acks=all` request as soon as it has appended the batch.
         AckedAtOnce("acked-at-once", "no release", []),
-        /// A leader acknowledges an `acks=all` request when the high watermark reaches the batch, before it passes the
-        /// batch.
+        /// A leader acknowledges an `acks=all` request as soon as the high watermark reaches the first offset of the
+        /// batch, before the batch is committed.
         AckedOneShort("acked-one-short", "no release", []),
         /// A leader that loses leadership acknowledges the produce requests that still wait for the ISR.
         DeposedAcknowledges("deposed-acknowledges", "no release", []),
@@ -71,7 +71,8 @@ rule! {
         EpochEndsAtLogEnd("epoch-ends-at-log-end", "no release", []),
         /// A leader counts records as replicated as soon as it sends them to a follower.
         SentCountsAsFetched("sent-counts-as-fetched", "no release", []),
-        /// A leader ignores that a follower fetches from a lower offset than before.
+        /// When a follower fetches from a lower offset than before, the leader keeps the higher offset as the
+        /// follower's position.
         PositionNeverFalls("position-never-falls", "no release", []),
         /// A follower does not truncate its log.
         CutLeftOut("cut-left-out", "no release", []),
@@ -137,7 +138,7 @@ rule! {
         PreferredOutsider("preferred-outsider", "no release", []),
         /// A leader lets consumers read the record at the high watermark.
         ReadsOneBeyond("reads-one-beyond", "no release", []),
-        /// A leader returns an offset that is one too high to a consumer that requests the earliest offset.
+        /// When a consumer requests the earliest offset, the leader returns the log start offset plus one.
         ListsLateStart("lists-late-start", "no release", []),
         /// A broker writes log end offsets to its high watermark checkpoint file.
         CheckpointAhead("checkpoint-ahead", "no release", []),
@@ -153,7 +154,7 @@ rule! {
 }
 
 impl Planted {
-    /// Returns whether a bug is deliberately planted to test the checkers.
+    /// Returns whether any bug is deliberately injected, to test the checkers.
     pub fn leaves_something_out(self) -> bool {
         self != Planted::None
     }
@@ -406,8 +407,8 @@ impl Planted {
         self == Planted::OpenCalledDefinite
     }
 
-    /// Returns whether this deliberately injected bug is active: a consumer skips one record after the batch that ends
-    /// before offset `next`.
+    /// Returns whether this deliberately injected bug is active: a consumer skips the record that follows a batch.
+    /// `next` is the offset after the end of that batch.
     pub fn skips_a_record(self, next: Offset) -> bool {
         self == Planted::PositionAhead && next.0 % 10 == 7
     }
@@ -530,7 +531,7 @@ mod tests {
     use super::*;
     use crate::rules::Rule;
 
-    /// For each planted bug, the method that returns whether that bug is active.
+    /// For each deliberately injected bug, the method that returns whether that bug is active.
     const QUERIES: &[fn(Planted) -> bool] = &[
         Planted::accepts_old_controllers,
         Planted::accepts_for_a_former_life,

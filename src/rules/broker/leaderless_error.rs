@@ -1,8 +1,9 @@
-//! Some releases report a missing listener when the leader is in fact down. Clients handle both errors alike.
+//! Some releases report LISTENER_NOT_FOUND when the leader is in fact down. Clients handle this error like
+//! LEADER_NOT_AVAILABLE.
 //!
 //! From 2.0 a broker tells recent clients if the leader is alive but lacks the listener that the request came through
-//! (KIP-103). To distinguish the two cases, the broker checks by mistake whether *it* is alive instead of the leader.
-//! It therefore nearly always returns LISTENER_NOT_FOUND, until KAFKA-10312.
+//! (KIP-103). To distinguish the two cases, the broker should check whether the leader is alive. By mistake it checks
+//! whether it is alive *itself*. Until KAFKA-10312 it therefore nearly always returns LISTENER_NOT_FOUND.
 
 use crate::era::Release;
 use crate::error::KafkaError;

@@ -1,4 +1,5 @@
-//! A broker cannot run without a log directory. Before it halts, clients see either an error code or only a disconnect.
+//! A broker halts when it loses its only log directory. Depending on the release, clients see either an error code or
+//! only a disconnect.
 
 use crate::era::Release;
 use crate::error::KafkaError;

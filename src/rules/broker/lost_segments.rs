@@ -1,5 +1,5 @@
-//! The log start offset is stored in a checkpoint, so it survives the loss of a log's segments. The log start offset is
-//! above 0 if records were deleted earlier.
+//! The log start offset is stored in a checkpoint file, so it survives the loss of a log's segments. If records were
+//! deleted earlier, the broker then finds an empty log whose log start offset is above 0.
 
 use crate::era::Release;
 
@@ -9,7 +9,7 @@ rule! {
         /// The log restarts at offset 0, below its log start offset. New records cannot be read until their offsets
         /// reach the log start offset.
         AtZero("at-zero", "before KAFKA-8306", [(Release::FIRST, Release::new(2, 2, 1))]),
-        /// The log restarts at its log start offset.
+        /// A log that has lost its segments restarts at its log start offset.
         AtStart("at-start", "KAFKA-8306", [(Release::new(2, 2, 1), Release::NEXT)]),
     }
 }

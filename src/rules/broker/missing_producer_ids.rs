@@ -11,8 +11,8 @@ rule! {
         Nothing("nothing", "KIP-98", [(Release::FIRST, Release::new(3, 0, 0))]),
         /// The broker responds with REQUEST_TIMED_OUT.
         TimedOut("timed-out", "KAFKA-12620", [(Release::new(3, 0, 0), Release::new(3, 3, 2))]),
-        /// The broker responds with COORDINATOR_LOAD_IN_PROGRESS, which every producer retries. Kafka responds at once
-        /// from 3.6, but the simulated broker still waits for the timeout.
+        /// The broker responds with COORDINATOR_LOAD_IN_PROGRESS, which every producer retries. From 3.6 a real broker
+        /// sends this response at once, but the simulated broker still waits for the timeout.
         Loading("loading", "KAFKA-14417", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }

@@ -1,5 +1,5 @@
-//! Log recovery skips the segments that end before the recovery point, so the recovery point must not pass unflushed
-//! records.
+//! Log recovery skips the segments that end before the recovery point, so the recovery point must not move beyond
+//! records that are not flushed.
 
 use crate::era::Release;
 use crate::ids::Offset;

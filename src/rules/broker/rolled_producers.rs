@@ -11,8 +11,8 @@ use crate::era::Release;
 rule! {
     /// Whether the producer snapshot that a broker writes at a segment roll includes the new segment's first batch.
     RolledProducers("rolled-producers", Storing) {
-        /// The snapshot includes the new segment's first batch. If the log is truncated to that offset, the broker
-        /// treats a retry of the lost batch as a duplicate.
+        /// The producer snapshot that is taken at a segment roll includes the first batch of the new segment. If the
+        /// log is truncated to the start of that segment, the broker treats a retry of the lost batch as a duplicate.
         Ahead("ahead", "before KAFKA-6683", [(Release::new(1, 0, 0), Release::new(1, 0, 2))]),
         /// The producer snapshot includes only the batches below the snapshot's offset.
         AsTheLog("as-the-log", "KAFKA-6683", [

@@ -1,16 +1,16 @@
 //! A broker that becomes controller before it registers does not count itself as alive.
 //!
-//! Up to 1.0 the controller starts first (`KafkaHealthcheck` starts last). If the broker is alone in its cluster, it
-//! marks its partitions offline, and elects itself in a new leader epoch once it has registered. Real clusters of
-//! 0.10.2.2, 0.11.0.3 and 1.0.2 show one extra epoch for each restart. From 1.1 (KAFKA-5473) the broker registers
-//! first. The same order applies after a session expiry.
+//! Up to 1.0 a broker starts its controller first, and registers last (`KafkaHealthcheck`). If it is the only broker in
+//! the cluster, its controller marks all partitions offline. Once the broker has registered, it is elected as their
+//! leader in a new leader epoch. Real clusters of 0.10.2.2, 0.11.0.3 and 1.0.2 show one extra epoch for each restart.
+//! From 1.1 (KAFKA-5473) the broker registers first. The same order applies after a session expiry.
 
 use crate::era::Release;
 
 rule! {
     /// Whether a starting broker registers in ZooKeeper before it tries to become the controller.
     StartupOrder("startup-order", Storing) {
-        /// The broker tries to become the controller first, and registers afterwards.
+        /// A starting broker first tries to become the controller, and registers in ZooKeeper afterwards.
         ControllerFirst("controller-first", "before KAFKA-5473", [(Release::FIRST, Release::new(1, 1, 0))]),
         /// The broker registers before it tries to become the controller.
         RegistersFirst("registers-first", "KAFKA-5473", [(Release::new(1, 1, 0), Release::NEXT)]),

@@ -1,7 +1,7 @@
 //! An unflushed `leader-epoch-checkpoint` can be corrupt after a power failure.
 //!
-//! 3.7 skips the flush, because it would run under the log's lock. From 3.8 a background thread flushes the file. The
-//! simulator flushes it at once.
+//! Release 3.7 skips the flush, because the flush would run under the log's lock. From 3.8 a background thread flushes
+//! the file. For those releases the simulator flushes the file at once.
 
 use crate::era::Release;
 

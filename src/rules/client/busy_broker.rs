@@ -1,4 +1,5 @@
-//! A broker responds to the requests of a connection in order, so a fetch that is sent early saves a round trip.
+//! A broker responds to the requests of a connection in order. A consumer can therefore send a fetch while other
+//! requests are in flight, which saves a round trip.
 
 use crate::era::Release;
 

@@ -1,4 +1,5 @@
-//! An application that is shut down in the middle of a transaction calls only `close()`.
+//! An application that is shut down in the middle of a transaction calls only `close()` on its producer, and does not
+//! commit or abort.
 //!
 //! In every release, `close()` first waits until each batch is acknowledged or has failed.
 

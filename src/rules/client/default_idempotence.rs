@@ -1,6 +1,6 @@
 //! KIP-679 made idempotence the default, but the first releases with it did not apply the default.
 //!
-//! They documented the new default, but used sequence numbers only if `enable.idempotence` was set explicitly
+//! These releases documented the new default, but used sequence numbers only if `enable.idempotence` was set explicitly
 //! (KAFKA-13598). Since the fix, a setting that conflicts with the default disables idempotence (KAFKA-13673).
 //!
 //! | `enable.idempotence` | other settings allow it | up to 3.0.0, and 3.1.0 | later releases               |

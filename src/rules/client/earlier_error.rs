@@ -1,4 +1,5 @@
-//! An application detects that its producer is fenced by the exception's type, which a KafkaException wrapper hides.
+//! An application detects that its producer is fenced by the type of the exception. If the producer wraps the exception
+//! in a KafkaException, that type is hidden. The table shows what each variant throws after an earlier error.
 //!
 //! | earlier error, then           | wrapped | fenced         | stale    | sends-too |
 //! |-------------------------------|---------|----------------|----------|-----------|
@@ -19,11 +20,11 @@ rule! {
         /// Transactional calls of a fenced producer throw ProducerFencedException. Other errors are wrapped in a
         /// KafkaException.
         Fenced("fenced", "apache/kafka#6717", [(Release::new(2, 3, 0), Release::new(2, 7, 0))]),
-        /// Transactional calls throw ProducerFencedException or InvalidProducerEpochException unwrapped. `send()` still
-        /// wraps them in a KafkaException.
+        /// Transactional calls throw ProducerFencedException or InvalidProducerEpochException directly. `send()` wraps
+        /// these exceptions in a KafkaException.
         Stale("stale", "KIP-588", [(Release::new(2, 7, 0), Release::new(3, 1, 1))]),
-        /// Both transactional calls and `send()` throw ProducerFencedException or InvalidProducerEpochException
-        /// unwrapped.
+        /// The transactional calls and also `send()` throw ProducerFencedException or InvalidProducerEpochException
+        /// directly, without wrapping it in a KafkaException.
         SendsToo("sends-too", "KAFKA-13412", [(Release::new(3, 1, 1), Release::NEXT)]),
     }
 }

@@ -1,5 +1,5 @@
-//! For records without a key, the producer switches partition after `batch.size` bytes. With `batch.size=0` that
-//! condition is always true.
+//! For records without a key, the producer switches to another partition once it has sent `batch.size` bytes to the
+//! current one. With `batch.size=0` that condition is always true.
 
 use crate::era::Release;
 

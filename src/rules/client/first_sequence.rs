@@ -1,4 +1,5 @@
-//! A leader that has no state for a producer cannot tell a gap in its sequence numbers from state that was lost.
+//! If a leader has no state for a producer, it cannot tell whether the producer has skipped sequence numbers or the
+//! leader has lost the state.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -6,10 +7,11 @@ use crate::error::KafkaError;
 rule! {
     /// Which first sequence number a leader accepts from an idempotent producer that it has no state for.
     FirstSequence("first-sequence", Producing) {
-        /// The leader accepts only 0, and rejects any other number with OUT_OF_ORDER_SEQUENCE_NUMBER.
+        /// From a producer for which it has no state, the leader accepts only sequence number 0. It rejects any other
+        /// number with OUT_OF_ORDER_SEQUENCE_NUMBER.
         Zero("zero", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The leader accepts only 0. For any other number it assumes that it has lost the producer's state, and
-        /// returns UNKNOWN_PRODUCER_ID.
+        /// From a producer for which it has no state, the leader accepts only sequence number 0. For any other number
+        /// the leader assumes that it has lost the producer's state, and returns UNKNOWN_PRODUCER_ID.
         ZeroOrUnknown("zero-or-unknown", "KAFKA-5793", [(Release::new(1, 0, 0), Release::new(2, 5, 0))]),
         /// The leader accepts any first sequence number from a producer that it has no state for.
         Any("any", "KIP-360", [(Release::new(2, 5, 0), Release::NEXT)]),
@@ -30,8 +32,9 @@ impl FirstSequence {
         }
     }
 
-    /// Returns the error for a nonzero first sequence when the leader knows the producer's epoch only from a
-    /// transaction marker. The log uses the rule `marker-only` instead, which also distinguishes 2.0.0 from 2.0.1.
+    /// Returns the error for a nonzero first sequence number when the leader knows the producer's epoch only from a
+    /// transaction marker. The simulated log does not call this method. It uses the rule `marker-only`, which also
+    /// distinguishes 2.0.0 from 2.0.1.
     pub fn after_a_marker(self) -> KafkaError {
         match self {
             FirstSequence::ZeroOrUnknown => KafkaError::UnknownProducerId,

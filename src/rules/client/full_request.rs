@@ -4,20 +4,21 @@
 use crate::era::Release;
 
 rule! {
-    /// With which partition a producer starts the next request after a request has reached `max.request.size`.
+    /// Which partition a producer takes a batch from first, after its previous Produce request has reached
+    /// `max.request.size`.
     FullRequest("full-request", Producing) {
-        /// After a full request, the producer starts after the partition that did not fit, and uses one index for all
-        /// brokers. It can skip the same partition every time.
+        /// After a Produce request has reached its size limit, the producer starts the next request after the partition
+        /// that did not fit. It uses one drain index for all brokers, and can skip the same partition every time.
         OneTurn("one-turn", "before KAFKA-13834", [(Release::FIRST, Release::new(3, 3, 0))]),
-        /// After a full request, the producer starts with the partition that did not fit, and keeps one index for each
-        /// broker.
+        /// After a Produce request has reached its size limit, the producer starts the next request with the partition
+        /// that did not fit. It keeps a separate drain index for each broker.
         TurnPerBroker("turn-per-broker", "KAFKA-13834", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
 impl FullRequest {
-    /// Returns the index of the partition with which the next Produce request starts, if the partition at `full_at` did
-    /// not fit into the previous one.
+    /// Returns the index of the partition that comes first in the next Produce request. `full_at` is the index of the
+    /// partition that did not fit into the previous request.
     pub fn next(self, full_at: usize) -> usize {
         match self {
             FullRequest::OneTurn => full_at + 1,
@@ -25,8 +26,8 @@ impl FullRequest {
         }
     }
 
-    /// Returns whether the producer remembers separately for each broker with which partition its next Produce request
-    /// starts (the drain index).
+    /// Returns whether the producer keeps a separate drain index for each broker. The drain index selects the partition
+    /// whose batch comes first in the next Produce request.
     pub fn is_per_broker(self) -> bool {
         self == FullRequest::TurnPerBroker
     }

@@ -6,11 +6,12 @@ use crate::era::Release;
 rule! {
     /// When a producer drops the metadata of a topic that it has stopped sending to.
     IdleTopic("idle-topic", Clients) {
-        /// The topic expires five minutes after the first metadata refresh that follows the last send. The producer
-        /// drops it one refresh later.
+        /// The producer's metadata for a topic expires five minutes after the first metadata refresh that follows the
+        /// last `send()` to the topic. The refresh that finds the metadata expired keeps it, and the next refresh drops
+        /// it.
         RefreshAfterExpiry("refresh-after-expiry", "before KAFKA-7831", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// The topic expires five minutes after the first metadata refresh that follows the last send. The refresh that
-        /// finds it expired drops it.
+        /// The producer's metadata for a topic expires five minutes after the first metadata refresh that follows the
+        /// last `send()` to the topic. The first refresh after the expiry drops the metadata.
         AtExpiry("at-expiry", "KAFKA-7831", [(Release::new(2, 3, 0), Release::new(2, 5, 0))]),
         /// The producer drops the topic at the first metadata refresh at least `metadata.max.idle.ms` after the last
         /// send.
@@ -19,7 +20,8 @@ rule! {
 }
 
 impl IdleTopic {
-    /// Returns whether a topic's idle time starts at the last send, rather than at the next Metadata response.
+    /// Returns whether a producer counts the idle time of a topic from the last `send()` to it, rather than from the
+    /// first Metadata response after that call.
     pub fn counts_from_send(self) -> bool {
         self == IdleTopic::AfterMaxIdle
     }

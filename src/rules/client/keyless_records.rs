@@ -25,7 +25,7 @@ rule! {
     }
 }
 
-/// A producer's state for the sticky partition, to which it currently sends the records without a key.
+/// A producer's state for its sticky partition: the partition to which it currently sends records that have no key.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SoFar {
     /// The bytes appended to the partition since the producer switched to it.

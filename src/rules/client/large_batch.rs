@@ -8,8 +8,8 @@ rule! {
     LargeBatch("large-batch", Producing) {
         /// The producer fails all records of a batch that the broker rejects as too large.
         Fails("fails", "before KIP-126", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// The producer splits the batch into parts of `batch.size`. If the parts are also too large, it resends them
-        /// again and again.
+        /// The producer splits a batch that is too large into parts of `batch.size` bytes. If the parts are also too
+        /// large, the producer resends them again and again.
         Split("split", "KAFKA-3995", [(Release::new_0(11, 0, 0), Release::new(4, 2, 0))]),
         /// The producer splits the batch into parts of `batch.size`, and halves any part that is still too large.
         Halved("halved", "KAFKA-8350", [(Release::new(4, 2, 0), Release::NEXT)]),
@@ -17,8 +17,8 @@ rule! {
 }
 
 impl LargeBatch {
-    /// Returns the maximum size of the parts into which a too large batch is split, or `None` if it is not split.
-    /// `part` is the size of the rejected batch if it came from an earlier split.
+    /// Returns the maximum size of the parts into which the producer splits an oversized batch, or `None` if the
+    /// producer does not split it. `part` is the size of the rejected batch if that batch came from an earlier split.
     pub fn split_into(self, batch_size: u64, part: Option<u64>) -> Option<u64> {
         match self {
             LargeBatch::Fails => None,

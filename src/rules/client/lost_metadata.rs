@@ -1,4 +1,5 @@
-//! While a producer backs off before its next Metadata request, it may reconnect to its old leader.
+//! A producer that waits for the backoff before its next Metadata request still has stale metadata, so it may reconnect
+//! to the former partition leader.
 
 use crate::era::Release;
 

@@ -17,10 +17,10 @@ use crate::error::KafkaError;
 rule! {
     /// What an idempotent producer does when its sequence numbers do not match the leader's producer state.
     LostSequence("lost-sequence", Producing) {
-        /// The producer fails the batch, and continues with a new producer id.
+        /// The producer fails the rejected batch, and continues with a new producer id.
         NewProducerId("new-producer-id", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The producer restarts at sequence 0 with the same id and epoch, if the leader can only have lost its state
-        /// because its records were deleted.
+        /// The producer restarts at sequence 0 with the same id and epoch. It does so only if the deletion of the
+        /// producer's records explains why the leader has no state for the producer.
         StartAgain("start-again", "KAFKA-5793", [(Release::new(1, 0, 0), Release::new(2, 5, 0))]),
         /// The producer bumps its epoch and restarts at sequence 0, so a leader cannot mistake an old batch for a new
         /// one.
@@ -28,7 +28,7 @@ rule! {
     }
 }
 
-/// The producer's state for a rejected batch and its partition.
+/// What the producer knows about a rejected batch and about the partition of that batch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Refused {
     /// Whether the batch has been given a new sequence number since it was last sent.
@@ -60,7 +60,8 @@ pub enum Then {
 /// How a transactional producer handles the sequence gap that an expired batch may have left.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum GivenUp {
-    /// The producer ignores the possible gap in sequence numbers: the next batch reuses the expired batch's number.
+    /// The producer ignores the possible gap in sequence numbers: the next batch reuses the sequence number of the
+    /// expired batch.
     Forgets,
     /// The producer fails permanently, because no sequence number is safe to use.
     Ends,

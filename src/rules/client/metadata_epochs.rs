@@ -17,7 +17,7 @@ rule! {
         /// could send a wrong epoch.
         NewerReliableEpoch("newer-reliable-epoch", "KAFKA-9212", [(Release::new(2, 4, 0), Release::new(2, 8, 2))]),
         /// The client ignores metadata with an older leader epoch from brokers of 2.4 or later, unless the topic id has
-        /// changed. It misses the change if a response in between reported the topic as missing.
+        /// changed. The client does not notice the new topic id if an earlier response reported the topic as missing.
         OfKnownTopic("of-known-topic", "KAFKA-12257", [(Release::new(3, 0, 0), Release::new(3, 0, 1))]),
         /// The client ignores metadata with an older leader epoch from brokers of 2.4 or later, unless the topic id
         /// shows that the topic was recreated.
@@ -31,7 +31,7 @@ rule! {
 /// What a client does with the metadata that it received for one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// The client accepts the partition's metadata, with this leader epoch.
+    /// The client accepts the partition's metadata, and records this leader epoch.
     Believe(Option<LeaderEpoch>),
     /// The client ignores the received metadata of the partition, and keeps its cached metadata.
     Ignore,

@@ -5,8 +5,8 @@ use crate::era::Release;
 rule! {
     /// Whether a consumer fetches while some of its partitions still have no position.
     MissingPositions("missing-positions", Clients) {
-        /// The consumer fetches nothing until every partition has a position, so one leaderless partition blocks a
-        /// starting consumer.
+        /// The consumer fetches nothing until every assigned partition has a position. A single partition without a
+        /// leader therefore blocks a consumer that is starting.
         StopAll("stop-all", "before KAFKA-6397", [(Release::FIRST, Release::new(1, 1, 0))]),
         /// The consumer fetches from the partitions that have a position.
         StopThose("stop-those", "KAFKA-6397", [(Release::new(1, 1, 0), Release::NEXT)]),

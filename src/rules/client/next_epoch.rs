@@ -7,8 +7,8 @@ rule! {
     NextEpoch("next-epoch", Producing) {
         /// The producer restarts every partition at sequence 0.
         FromZero("from-zero", "KAFKA-12152", [(Release::FIRST, Release::new(2, 5, 0)), (Release::new(2, 7, 1), Release::NEXT)]),
-        /// After an epoch bump, the producer's other partitions continue their sequence numbers. The next batch of each
-        /// is rejected, which causes another epoch bump.
+        /// After one partition has caused an epoch bump, the producer continues the sequence numbers of its other
+        /// partitions. The leader of each such partition rejects the next batch, which causes another epoch bump.
         GoOn("go-on", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 1))]),
     }
 }

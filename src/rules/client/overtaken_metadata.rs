@@ -5,8 +5,8 @@ use crate::era::Release;
 rule! {
     /// What a client does if it needs a new topic while a Metadata request for its other topics is in flight.
     OvertakenMetadata("overtaken-metadata", Clients) {
-        /// The client treats a Metadata response that lacks its new topic as the update that it needs. A group may not
-        /// read the new topic until `metadata.max.age.ms` has passed.
+        /// The client accepts a Metadata response that lacks the newly added topic, and sends no further request. A
+        /// consumer group may not read the new topic until `metadata.max.age.ms` has passed.
         Counts("counts", "before KAFKA-7831", [(Release::FIRST, Release::new(2, 2, 1))]),
         /// The client sends another Metadata request, with the new topic, as soon as the response to the first arrives.
         AsksAgain("asks-again", "KAFKA-7831", [(Release::new(2, 2, 1), Release::NEXT)]),

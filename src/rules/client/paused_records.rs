@@ -1,4 +1,5 @@
-//! An application with worker threads may pause a partition after every `poll`, so discarding its records is costly.
+//! An application with worker threads may pause a partition after every `poll`. It is then costly if the consumer
+//! discards the fetched records of paused partitions.
 
 use crate::era::Release;
 

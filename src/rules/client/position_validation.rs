@@ -10,14 +10,15 @@ rule! {
     PositionValidation("position-validation", Clients) {
         /// The consumer does not validate its position, and continues at its offset.
         None("none", "before KIP-320", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// The consumer asks the new leader for the end offset of its last record's epoch. It mistakes "unknown" (-1)
-        /// for an offset.
+        /// The consumer requests from the new leader the end offset of the epoch of the last consumed record. If the
+        /// leader returns -1 (unknown), the consumer wrongly uses -1 as an offset.
         EndOffset("end-offset", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 6, 0))]),
-        /// The consumer asks the new leader for the end offset of its last record's epoch. It treats "unknown" (-1) as
-        /// a truncation at an unknown offset.
+        /// The consumer requests from the new leader the end offset of the epoch of the last consumed record. If the
+        /// leader returns -1 (unknown), the consumer assumes a truncation at an unknown offset.
         LeaderEpoch("leader-epoch", "KAFKA-9840", [(Release::new(2, 6, 0), Release::NEXT)]),
-        /// The consumer also treats a response for an older epoch than it requested as a truncation. No release does
-        /// this, so real consumers do not notice an unclean leader with a longer log.
+        /// The consumer also assumes a log truncation if the leader responds with an older epoch than the consumer
+        /// requested. No release does this, so real consumers do not notice an unclean election if the new leader's log
+        /// is longer.
         SameEpoch("same-epoch", "no release", []),
     }
 }

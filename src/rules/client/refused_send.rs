@@ -1,5 +1,5 @@
-//! A record can fail before it leaves the producer, because it is too large or its topic stays unknown for too long. A
-//! commit after that would lack the record.
+//! A record can fail before it leaves the producer, because it is too large or its topic stays unknown for too long. If
+//! the producer then committed the transaction, the transaction would lack that record.
 
 use crate::command::ClientError;
 use crate::era::Release;
@@ -17,8 +17,8 @@ rule! {
 impl RefusedSend {
     /// Returns whether the transaction must be aborted after `send()` has rejected a record with `error`.
     pub fn costs_transaction(self, error: ClientError) -> bool {
-        // Only errors that go to the send callback force an abort. `send()` throws the other exceptions directly, so
-        // the application cannot miss them.
+        // Only errors that are passed to the callback of `send()` force an abort. `send()` throws the other exceptions
+        // directly, so the application cannot miss them.
         self == RefusedSend::CostsTransaction
             && matches!(error, ClientError::Kafka(_) | ClientError::TimedOut)
     }

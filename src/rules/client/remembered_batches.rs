@@ -5,7 +5,8 @@ use crate::era::Release;
 rule! {
     /// How many recent batches of an idempotent producer a leader remembers to detect duplicates.
     RememberedBatches("remembered-batches", Producing) {
-        /// The leader remembers the last batch, so the producer may have only one request in flight.
+        /// The leader remembers only the last batch of each producer, so a producer may have only one request in
+        /// flight.
         One("one", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
         /// The leader remembers the last five batches, so the producer may have five requests in flight.
         Five("five", "KAFKA-5494", [(Release::new(1, 0, 0), Release::NEXT)]),

@@ -8,8 +8,8 @@ rule! {
     SetupTimeout("setup-timeout", Clients) {
         /// The client waits for the operating system's connect timeout, which is about two minutes.
         OfSystem("of-system", "before KIP-601", [(Release::FIRST, Release::new(2, 7, 0))]),
-        /// The attempt times out after `socket.connection.setup.timeout.ms`, but an idle producer notices only after
-        /// `request.timeout.ms`.
+        /// A connection attempt times out after `socket.connection.setup.timeout.ms`, but an idle producer notices this
+        /// only after `request.timeout.ms`.
         Overslept("overslept", "KAFKA-9893", [(Release::new(2, 7, 0), Release::new(3, 0, 1))]),
         /// The client abandons the attempt after `socket.connection.setup.timeout.ms`.
         InTime("in-time", "KAFKA-12762", [(Release::new(3, 0, 1), Release::NEXT)]),
@@ -17,8 +17,8 @@ rule! {
 }
 
 impl SetupTimeout {
-    /// Returns whether the producer's sender thread wakes up when `socket.connection.setup.timeout.ms` expires. A
-    /// sender that needs metadata wakes up often anyway.
+    /// Returns whether the producer's sender thread wakes up when `socket.connection.setup.timeout.ms` expires. If the
+    /// thread is waiting for metadata, it wakes up often in every release.
     pub fn wakes(self, needs_metadata: bool) -> bool {
         self != SetupTimeout::Overslept || needs_metadata
     }

@@ -1,8 +1,8 @@
 //! A client can stay stuck on a frozen broker, whose operating system still accepts connections.
 //!
-//! The client waits for the ApiVersions response, and requests no metadata from other brokers in the meantime (rule
-//! `least-loaded`). If it always reconnects before its metadata backoff ends (rule `lost-metadata`), it never learns of
-//! the new leader.
+//! The client waits for the frozen broker's ApiVersions response, and requests no metadata from other brokers in the
+//! meantime (rule `least-loaded`). If the client always reconnects to that broker before the metadata backoff ends
+//! (rule `lost-metadata`), the client never learns of the new leader.
 
 use crate::era::Release;
 

@@ -25,11 +25,11 @@ rule! {
         /// A producer whose transactional id has expired at the coordinator aborts and continues with a new producer
         /// id. A stale epoch is fatal.
         Recovers("recovers", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 0))]),
-        /// If a leader reports a stale epoch, the producer may try to abort, and learns from its coordinator whether it
-        /// is fenced.
+        /// If a partition leader rejects the producer's epoch as stale, the producer may try to abort. The response of
+        /// the transaction coordinator then shows whether the producer is fenced.
         TriesToAbort("tries-to-abort", "KIP-588", [(Release::new(2, 7, 0), Release::new(4, 0, 0))]),
-        /// A producer whose transactional id has expired fails permanently, because another producer may have done its
-        /// work in the meantime. After a stale epoch it may still try to abort.
+        /// A producer whose transactional id has expired fails permanently, because another producer may have used that
+        /// id in the meantime. A producer whose epoch is rejected as stale may still try to abort its transaction.
         EndsIfForgotten("ends-if-forgotten", "KAFKA-18019", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
@@ -48,8 +48,8 @@ pub enum Verdict {
 }
 
 impl TransactionalErrors {
-    /// Classifies a coordinator's error as retriable, abortable or fatal for a transactional producer. `raises` is
-    /// whether the coordinator supports producer epoch bumps.
+    /// Classifies an error from a coordinator as retriable, abortable or fatal for a transactional producer. `raises`
+    /// is true if the coordinator supports producer epoch bumps.
     pub fn of_coordinator(self, error: KafkaError, raises: bool) -> Verdict {
         match error {
             _ if error.is_retriable() => Verdict::Again,

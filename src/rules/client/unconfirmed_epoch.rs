@@ -6,8 +6,8 @@ use crate::era::Release;
 rule! {
     /// What a consumer does with the leader epoch of an offset if its metadata has no leader epochs.
     UnconfirmedEpoch("unconfirmed-epoch", Clients) {
-        /// If its metadata has no leader epochs, a consumer that sees an offset's epoch treats its leader as stale. It
-        /// discards the fetched records and waits for new metadata.
+        /// If a consumer sees an offset with a leader epoch, but its metadata has no leader epochs, the consumer treats
+        /// the partition leader in the metadata as stale. It discards the fetched records and waits for new metadata.
         DoubtsLeader("doubts-leader", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 5, 1))]),
         /// If its metadata has no leader epochs, the consumer ignores the leader epoch of an offset.
         Ignored("ignored", "KAFKA-9724", [
@@ -18,8 +18,8 @@ rule! {
 }
 
 impl UnconfirmedEpoch {
-    /// Returns whether a consumer that sees the leader epoch of an offset treats the partition leader in its metadata
-    /// as stale.
+    /// Returns whether a consumer treats the partition leader in its metadata as stale when the consumer sees an offset
+    /// with a leader epoch.
     pub fn doubts(self, metadata_has_epoch: bool) -> bool {
         self == UnconfirmedEpoch::DoubtsLeader && !metadata_has_epoch
     }

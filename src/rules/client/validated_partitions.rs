@@ -1,5 +1,5 @@
-//! Consumers validate their positions from 2.3 (rule `position-validation`). Asking the wrong broker costs an extra
-//! metadata refresh.
+//! From 2.3, consumers validate their positions with OffsetsForLeaderEpoch (rule `position-validation`). A request to a
+//! broker that does not lead the partition causes an extra metadata refresh.
 
 use crate::era::Release;
 

@@ -48,7 +48,8 @@ impl AlterPartitionChecks {
             AlterPartitionChecks::EligibleReplicas => true,
         };
         if checks_more && (change.zk_version > version || change.leader_epoch > state.leader_epoch) {
-            // The leader has newer state than this controller, so this controller cannot be the active one.
+            // The partition leader has a newer partition state than this controller. Another controller must have
+            // written that state, so this controller is not the active one.
             Verdict::Refuse(KafkaError::NotController)
         } else if change.leader_epoch < state.leader_epoch {
             Verdict::Refuse(KafkaError::FencedLeaderEpoch)
@@ -80,8 +81,8 @@ mod tests {
             isr: ids(&[1, 2]),
             controller_epoch: ControllerEpoch(1),
         };
-        // Columns: leader epoch, version, proposed ISR, the controller's decision up to 3.2, and its decision from 3.3.
-        // The controller holds leader epoch 5, version 7 and ISR [1, 2].
+        // Test table columns: leader epoch, partition state version, proposed ISR, the controller's decision up to 3.2,
+        // and its decision from 3.3. The controller holds leader epoch 5, version 7 and ISR [1, 2].
         for (epoch, version, isr, older, newer) in [
             (5, 7, vec![1], Write, Write),
             (5, 7, vec![1, 2, 3], Write, Write),

@@ -23,7 +23,7 @@ pub struct BrokerChanges {
     pub bounced: Vec<BrokerId>,
     /// Known brokers whose registration is gone.
     pub failed: Vec<BrokerId>,
-    /// Whether the controller replaces its broker list in one step, rather than applying the started, bounced and
+    /// Whether the controller replaces its broker list in one step, rather than applying the started, restarted and
     /// failed brokers in turn.
     pub replaces_at_once: bool,
 }

@@ -1,4 +1,5 @@
-//! If the election and the epoch increment are separate writes, a broker can lose the controller role between them.
+//! If winning the controller election and incrementing the controller epoch are separate ZooKeeper writes, a broker can
+//! lose the controller role between the two writes.
 
 use crate::era::Release;
 

@@ -1,6 +1,6 @@
 //! A controller whose session has expired may still have events in its queue.
 //!
-//! A broker that sent ControlledShutdown is waiting for one of them. If the controller drops that event without a
+//! One of these events can be a broker's ControlledShutdown request. If the controller drops that event without a
 //! response, the broker waits until its request times out.
 
 use crate::era::Release;
@@ -8,11 +8,14 @@ use crate::era::Release;
 rule! {
     /// What a controller does with queued events when its ZooKeeper session has expired.
     ControllerSession("controller-session", Controlling) {
-        /// The controller processes the queued events first, and resigns only when it reaches the expiry event.
+        /// The controller processes the queued events first, and resigns only when it reaches the event for the
+        /// ZooKeeper session expiry.
         DrainsEvents("drains-events", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The controller handles the expiry first and drops the queued events. Queued requests get no response.
+        /// The controller handles the ZooKeeper session expiry first, and drops the queued events. Queued requests get
+        /// no response.
         DropsEvents("drops-events", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 2, 0))]),
-        /// The controller handles the expiry first and drops the queued events. Queued requests get an error response.
+        /// The controller handles the ZooKeeper session expiry first, and drops the queued events. Queued requests get
+        /// an error response.
         RefusesEvents("refuses-events", "KAFKA-5692", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }

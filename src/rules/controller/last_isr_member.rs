@@ -6,8 +6,8 @@ use crate::ids::BrokerId;
 rule! {
     /// What the controller leaves in the ISR when its last member dies and no other replica can lead.
     LastIsrMember("last-isr-member", Controlling) {
-        /// The controller empties the ISR if unclean leader election is enabled. If it is disabled, the last member
-        /// stays.
+        /// When the last ISR member dies, the controller empties the ISR if unclean leader election is enabled.
+        /// Otherwise the dead member stays in the ISR.
         DroppedIfUnclean("dropped-if-unclean", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
         /// The controller keeps the last member in the ISR, so only that replica can be elected cleanly.
         Kept("kept", "KAFKA-5642", [(Release::new(1, 1, 0), Release::NEXT)]),
@@ -45,7 +45,8 @@ mod tests {
         let ids = |ids: &[i32]| -> Vec<BrokerId> { ids.iter().map(|id| BrokerId(*id)).collect() };
         let kept = LastIsrMember::Kept;
         let dropped = LastIsrMember::DroppedIfUnclean;
-        // Columns: rule, ISR, failed broker, unclean election enabled, resulting ISR.
+        // Test table columns: the release behaviour, the ISR, the failed broker, whether unclean election is enabled,
+        // and the resulting ISR.
         for (rule, isr, gone, unclean, left) in [
             (dropped, vec![1, 2], 1, true, vec![2]),
             (dropped, vec![1, 2], 2, false, vec![1]),

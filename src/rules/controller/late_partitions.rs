@@ -6,17 +6,18 @@ use crate::era::Release;
 rule! {
     /// What the controller does with partitions that are added to a topic that is being deleted.
     LatePartitions("late-partitions", Controlling) {
-        /// The controller ignores partitions that are added to a topic being deleted, so the next controller has to
-        /// delete partitions that never existed.
+        /// The controller ignores partitions that are added to a topic while the topic is being deleted. They stay in
+        /// the topic's znode, so the next controller has to delete partitions that were never created.
         Ignored("ignored", "before KAFKA-6612", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// The controller removes partitions that are added to a topic being deleted from the topic's znode.
+        /// If partitions are added to a topic while it is being deleted, the controller removes them from the topic's
+        /// znode.
         TakenOut("taken-out", "KAFKA-6612", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LatePartitions {
-    /// Returns whether the controller removes partitions from a topic's znode that were added while the topic is being
-    /// deleted.
+    /// Returns whether the controller removes partitions from a topic's znode if they were added while the topic was
+    /// being deleted.
     pub fn are_taken_out(self) -> bool {
         self == LatePartitions::TakenOut
     }

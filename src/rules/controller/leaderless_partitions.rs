@@ -1,4 +1,5 @@
-//! A partition can lack a leader for other reasons than the latest broker failure, such as a failed log directory.
+//! A partition can be without a leader for a reason other than the latest broker failure, for example a failed log
+//! directory.
 
 use crate::era::Release;
 use crate::ids::BrokerId;

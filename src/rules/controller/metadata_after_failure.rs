@@ -1,15 +1,16 @@
 //! The remaining brokers must learn of a broker failure even if no partition changes.
 //!
 //! Any change of a leader or an ISR causes an UpdateMetadata request anyway. Up to 3.0 the controller counts a
-//! partition that lost its leader as a change, even if no new leader was elected. If no leader was lost, it sends a
-//! second request after the one for the shrunk ISRs.
+//! partition that lost its leader as a change, even if no new leader was elected. If no partition lost its leader, the
+//! controller sends one UpdateMetadata request for the shrunk ISRs, and then a second one.
 
 use crate::era::Release;
 
 rule! {
-    /// When the controller announces a broker failure to all brokers in a separate UpdateMetadata request.
+    /// In which cases the controller announces a broker failure to all brokers in a separate UpdateMetadata request.
     MetadataAfterFailure("metadata-after-failure", Controlling) {
-        /// The controller sends a separate UpdateMetadata request if no partition has lost its leader.
+        /// After a broker failure, the controller sends a separate UpdateMetadata request only if no partition has lost
+        /// its leader.
         IfNoLeaderLost("if-no-leader-lost", "before KAFKA-13225", [(Release::FIRST, Release::new(3, 1, 0))]),
         /// The controller sends a separate UpdateMetadata request if the failed broker had no replicas and no leader
         /// was elected.

@@ -5,8 +5,8 @@ use crate::era::Release;
 rule! {
     /// Which leader epoch the controller publishes to brokers and clients during a partition reassignment.
     MovingEpoch("moving-epoch", Controlling) {
-        /// The controller publishes the epoch from before the reassignment, which the leader rejects. Consumers of 2.3
-        /// read nothing until the reassignment ends.
+        /// During a reassignment, the controller publishes the leader epoch that the partition had before. The leader
+        /// rejects requests with that epoch, so consumers of 2.3 read nothing until the reassignment ends.
         Before("before", "before KAFKA-9212", [(Release::FIRST, Release::new(2, 4, 0))]),
         /// The controller publishes the new leader epoch that the reassignment created.
         Raised("raised", "KAFKA-9212", [(Release::new(2, 4, 0), Release::NEXT)]),
@@ -14,7 +14,8 @@ rule! {
 }
 
 impl MovingEpoch {
-    /// Returns whether the controller publishes the leader epoch from before the reassignment.
+    /// Returns whether the controller sends brokers and clients the leader epoch that the partition had before the
+    /// reassignment.
     pub fn is_outdated(self) -> bool {
         self == MovingEpoch::Before
     }

@@ -12,10 +12,11 @@ use crate::era::Release;
 rule! {
     /// What the controller does when ZooKeeper rejects a leader's requested ISR change with "bad version".
     OwnIsrWrite("own-isr-write", Controlling) {
-        /// The controller rejects the ISR change, assuming that another writer has changed the partition.
+        /// The controller rejects the ISR change, because it assumes that another writer has changed the partition's
+        /// state znode.
         Refused("refused", "KIP-497", [(Release::FIRST, Release::NEXT)]),
-        /// The controller reads the znode, as leaders did up to 2.6, and accepts the change if the requested ISR is
-        /// already there. No release does this.
+        /// After ZooKeeper has rejected its write, the controller reads the state znode, as leaders did up to 2.6. The
+        /// controller accepts the ISR change if the znode already has the requested ISR. No release does this.
         Recognised("recognised", "no release", []),
     }
 }

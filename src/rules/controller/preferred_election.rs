@@ -1,8 +1,9 @@
-//! Electing the current leader again bumps the leader epoch for no reason.
+//! A preferred leader election that elects the current leader again bumps the leader epoch needlessly.
 //!
-//! From 2.2 (KAFKA-5692) the controller filters out such partitions before the election, based on its cached state, and
-//! the election itself does not check. An election that is repeated because ZooKeeper rejected another partition's
-//! write therefore elects the leader again (rule `election-retry`).
+//! From 2.2 (KAFKA-5692) the controller uses its cached state to skip partitions that already have their preferred
+//! leader. The election itself does not check again. If ZooKeeper rejects the write for one partition and the
+//! controller repeats the election (rule `election-retry`), the leaders of the other partitions are therefore elected a
+//! second time.
 
 use crate::era::Release;
 

@@ -1,4 +1,5 @@
-//! A controller that takes over during a reassignment must find its progress in ZooKeeper.
+//! A controller that takes over during a reassignment must be able to read the progress of the reassignment from
+//! ZooKeeper.
 
 use crate::common::znode::ReplicaAssignment;
 use crate::era::Release;
@@ -114,8 +115,8 @@ impl Reassignment {
         }
     }
 
-    /// Returns whether the controller watches the state znode of a partition being reassigned. It does in releases
-    /// whose leaders write the ISR themselves.
+    /// Returns whether the controller watches the state znode of a partition that is being reassigned. The controller
+    /// does so in releases in which leaders write the ISR to ZooKeeper themselves.
     pub fn watches_states(isr_writer: IsrWriter) -> bool {
         match isr_writer {
             IsrWriter::LeaderWritesZooKeeper => true,
@@ -147,7 +148,8 @@ mod tests {
         assert_eq!(rule.to_start(&plain(&[1, 2]), &moving, &ids(&[2, 3])), ids(&[3]));
         assert_eq!(rule.to_remove(&moving, &ids(&[2, 3])), ids(&[1]));
         assert_eq!(rule.told_at_start(&moving), [(ids(&[2, 1]), false), (ids(&[3]), true)]);
-        // The reassignment gets a new target. Replicas that were being added do not count as original replicas.
+        // The reassignment in progress gets a new list of target replicas. Replicas that it was adding do not count as
+        // original replicas.
         let again = rule.moving(&moving, &ids(&[4, 2]));
         assert_eq!((again.replicas, again.adding, again.removing), (ids(&[4, 2, 1]), ids(&[4]), ids(&[1])));
     }

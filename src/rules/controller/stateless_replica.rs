@@ -8,8 +8,8 @@ use crate::era::Release;
 rule! {
     /// Whether the controller can take a replica offline if its partition has no state in ZooKeeper.
     StatelessReplica("stateless-replica", Controlling) {
-        /// The controller cannot take a replica without a state znode offline, so the topic's deletion never completes
-        /// and its name cannot be reused.
+        /// The controller cannot take a replica offline if its partition has no state znode. The deletion of the topic
+        /// therefore never completes, and the topic name cannot be reused.
         Stays("stays", "before KAFKA-6650", [(Release::FIRST, Release::new(2, 0, 0))]),
         /// The controller takes a replica without a state znode offline, so the topic's deletion can complete.
         GoesOffline("goes-offline", "KAFKA-6650", [(Release::new(2, 0, 0), Release::NEXT)]),

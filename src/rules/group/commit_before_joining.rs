@@ -9,12 +9,13 @@ rule! {
     CommitBeforeJoining("commit-before-joining", Members) {
         /// The consumer commits before it rejoins, and waits for the response. Meanwhile `poll` returns no records.
         Waits("waits", "before KAFKA-13310", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// The consumer commits before it rejoins, and checks only once whether the commit is done. An eager consumer
-        /// then revokes its partitions in any case. A cooperative consumer has offsets to commit at every check, so it
-        /// commits forever and never rejoins.
+        /// The consumer commits before it rejoins, and checks only once whether the commit is done. With the eager
+        /// protocol, the consumer then revokes its partitions in any case. With the cooperative protocol, it has
+        /// offsets to commit at every check, so it commits forever and never rejoins.
         AtEveryLook("at-every-look", "KAFKA-13310", [(Release::new(3, 2, 0), Release::new(3, 2, 1))]),
-        /// The consumer commits before it rejoins, and `poll` returns records until the response arrives. An eager
-        /// consumer then revokes partitions whose positions have advanced since the commit.
+        /// The consumer commits before it rejoins, and `poll` keeps returning records until the commit response
+        /// arrives. A consumer with the eager protocol then revokes partitions whose positions have advanced since the
+        /// commit.
         ReadsOn("reads-on", "KAFKA-14024", [(Release::new(3, 2, 1), Release::new(3, 2, 3))]),
         /// The consumer commits before it rejoins. Until the response arrives, `poll` returns records to a cooperative
         /// consumer, but not to an eager one.
@@ -26,7 +27,7 @@ rule! {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Meanwhile {
     /// Whether the consumer revokes its partitions and rejoins, regardless of the result of its offset commit. Kafka's
-    /// consumer does so when it next checks whether the commit is done.
+    /// consumer does this the next time that it checks whether the commit has completed.
     pub gives_up: bool,
     /// Whether the consumer sends a new offset commit each time it checks whether the commit is done. It then rejoins
     /// only after a commit that completes immediately.

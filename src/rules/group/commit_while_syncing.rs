@@ -8,8 +8,9 @@ rule! {
     CommitWhileSyncing("commit-while-syncing", Coordinators) {
         /// While members wait for their assignment, the coordinator rejects every commit with REBALANCE_IN_PROGRESS.
         StateFirst("state-first", "before KAFKA-8487", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// While members wait for their assignment, the coordinator returns REBALANCE_IN_PROGRESS only for commits of
-        /// the current generation's members. Other consumers get an error that says that they are not members.
+        /// While members wait for their assignment, the coordinator rejects an offset commit with REBALANCE_IN_PROGRESS
+        /// only if it comes from a member of the current generation. Other consumers get an error that says that they
+        /// are not members.
         MemberFirst("member-first", "KAFKA-8487", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }

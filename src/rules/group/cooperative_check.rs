@@ -1,7 +1,7 @@
 //! In a cooperative rebalance, no member may be assigned a partition that another member still owns.
 //!
-//! The group leader compares the assignment with the partitions that members claimed in JoinGroup. A member that has
-//! missed a rebalance claims partitions that other members own by then.
+//! The group leader compares the assignment with the partitions that the members reported as owned in JoinGroup. A
+//! member that has missed a rebalance still reports its old partitions, although other members own them by then.
 
 use crate::common::Assignor;
 use crate::era::Release;
@@ -9,8 +9,8 @@ use crate::era::Release;
 rule! {
     /// Which cooperative assignments the group leader validates before it sends them.
     CooperativeCheck("cooperative-check", Members) {
-        /// The group leader validates every cooperative assignment. If a member claims a partition that it has lost,
-        /// the leader throws an exception, and no rebalance completes.
+        /// The group leader validates every cooperative assignment. If a member still reports that it owns a partition
+        /// that it has lost, the validation throws an exception, and no rebalance completes.
         All("all", "KIP-429", [
             (Release::FIRST, Release::new(2, 8, 2)),
             (Release::new(3, 0, 0), Release::new(3, 0, 1)),

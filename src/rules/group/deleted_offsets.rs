@@ -11,8 +11,8 @@ use crate::era::Release;
 rule! {
     /// What a group coordinator writes for the pending offsets of a deleted topic.
     DeletedOffsets("deleted-offsets", Coordinators) {
-        /// The coordinator writes no tombstone for the pending offsets of a deleted topic. The next coordinator loads
-        /// them again, and applies them to a new topic with the same name.
+        /// The coordinator writes no tombstone for the pending offset commits of a deleted topic. The next coordinator
+        /// loads these offsets from the log, and applies them to a new topic with the same name.
         InMemory("in-memory", "KIP-98", [(Release::FIRST, Release::new(4, 0, 0))]),
         /// The coordinator writes a tombstone for each pending offset of a deleted topic. When the log is loaded, the
         /// tombstone also removes the offsets of open transactions.

@@ -11,8 +11,8 @@ rule! {
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 6, 1), Release::NEXT),
         ]),
-        /// A new coordinator ignores the time when a group became empty in records of the newest version. Offsets then
-        /// expire by their commit time.
+        /// A new coordinator does not read the time at which a group became empty from group metadata records of the
+        /// newest version. The group's offsets then expire based on their commit time.
         Forgotten("forgotten", "KIP-345", [(Release::new(2, 3, 0), Release::new(2, 6, 1))]),
     }
 }

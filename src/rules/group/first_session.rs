@@ -1,5 +1,6 @@
-//! The coordinator can expire a silent member only if its session timer runs. While its first JoinGroup request waits,
-//! a new member has five minutes (rule `new-member`). After that the session timeout applies.
+//! The coordinator can remove a member that sends no heartbeats only if the member's session timer runs. While a new
+//! member waits for its first JoinGroup response, the coordinator removes it after five minutes (rule `new-member`).
+//! After the response, the session timeout applies.
 
 use crate::era::Release;
 use crate::time::Micros;
@@ -19,8 +20,9 @@ rule! {
 }
 
 impl FirstSession {
-    /// Returns whether the session timer runs for a member that has just been sent its JoinGroup response. `is_new`:
-    /// this is the member's first generation. `first_wait`: how long a first JoinGroup request may wait.
+    /// Returns whether the session timer runs for a member that has just been sent its JoinGroup response. `is_new` is
+    /// true if this is the member's first generation. `first_wait` is how long the coordinator lets a member's first
+    /// JoinGroup request wait.
     pub fn is_measured(self, is_new: bool, session: Micros, first_wait: Micros) -> bool {
         self == FirstSession::Answered || !is_new || session >= first_wait
     }

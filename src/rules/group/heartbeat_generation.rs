@@ -8,16 +8,17 @@ rule! {
     /// assignment.
     HeartbeatGeneration("heartbeat-generation", Coordinators) {
         /// While members wait for their assignment, the coordinator ignores the generation of a heartbeat and reports a
-        /// rebalance. A member of an older generation rejoins with all its partitions.
+        /// rebalance. A member of an older generation then rejoins without giving up its partitions.
         Ignored("ignored", "before KIP-345", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// The coordinator checks the generation of a heartbeat in every state. A member of an older generation gets
-        /// ILLEGAL_GENERATION, and rejoins without partitions.
+        /// The coordinator checks the generation of a heartbeat in every group state. A member of an older generation
+        /// gets ILLEGAL_GENERATION, gives up its partitions, and rejoins.
         Checked("checked", "KIP-345", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl HeartbeatGeneration {
-    /// Returns whether the coordinator checks the heartbeat's generation. `syncing`: members wait for the assignment.
+    /// Returns whether the coordinator checks the generation of a heartbeat. `syncing` is true if the members are
+    /// waiting for their assignment.
     pub fn is_checked(self, syncing: bool) -> bool {
         !syncing || self == HeartbeatGeneration::Checked
     }

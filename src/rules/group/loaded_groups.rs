@@ -6,14 +6,14 @@ use crate::era::Release;
 rule! {
     /// When a new group coordinator adds the groups that it has read from the log to its cache.
     LoadedGroups("loaded-groups", Coordinators) {
-        /// The coordinator caches groups after it has read the whole partition, so the last record of each group
-        /// applies.
+        /// The coordinator adds groups to its cache only after it has read the whole partition, so each group gets the
+        /// state from its last record.
         AtTheEnd("at-the-end", "KAFKA-5600", [
             (Release::FIRST, Release::new_0(11, 0, 0)),
             (Release::new_0(11, 0, 1), Release::NEXT),
         ]),
-        /// The coordinator caches groups after each buffer. A group keeps the state and offsets of the first buffer
-        /// that contains it.
+        /// The coordinator adds groups to its cache after each buffer that it reads from the log. A group keeps the
+        /// state and offsets from the first buffer that contains the group, and later records are ignored.
         EachBuffer("each-buffer", "KAFKA-5059", [(Release::new_0(11, 0, 0), Release::new_0(11, 0, 1))]),
     }
 }

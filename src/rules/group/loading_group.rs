@@ -6,8 +6,8 @@ use crate::error::KafkaError;
 rule! {
     /// How a new group coordinator responds to requests while it loads its groups from the log.
     LoadingGroup("loading-group", Coordinators) {
-        /// A loading coordinator returns NOT_COORDINATOR. It checks ownership first, and owns the partition only after
-        /// loading.
+        /// A coordinator that is still loading returns NOT_COORDINATOR. It first checks whether it owns the group's
+        /// partition of `__consumer_offsets`, and it counts as the owner only after loading.
         NotCoordinator("not-coordinator", "before PR 4788", [(Release::FIRST, Release::new(2, 0, 0))]),
         /// A loading coordinator returns COORDINATOR_LOAD_IN_PROGRESS. Heartbeats succeed, and a member that sends
         /// SyncGroup must rejoin.
@@ -22,7 +22,7 @@ pub enum Asks {
     Sync,
     /// A Heartbeat request.
     Heartbeat,
-    /// Any other request.
+    /// A request of any other kind that a loading group coordinator receives.
     Other,
 }
 

@@ -6,13 +6,14 @@ use crate::era::Release;
 rule! {
     /// When a consumer with manually assigned partitions looks up the group coordinator for auto-commit.
     LoneCoordinator("lone-coordinator", Members) {
-        /// A consumer with manual assignment never looks up a coordinator for auto-commit. It uses the one that it
-        /// found to fetch committed offsets. If that coordinator fails, the consumer never commits again.
+        /// A consumer with manual assignment never looks up a coordinator for auto-commit. It uses the coordinator that
+        /// it found when it fetched the committed offsets. If that coordinator fails, the consumer never commits again.
         Never("never", "before KAFKA-6362", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// A consumer with manual assignment looks up the coordinator when it auto-commits and knows none.
+        /// A consumer with manual assignment looks up the coordinator whenever it auto-commits and does not know the
+        /// coordinator.
         ToCommit("to-commit", "KAFKA-6362", [(Release::new(1, 1, 0), Release::new(2, 6, 2)), (Release::new(2, 7, 0), Release::new(2, 7, 1)), (Release::new(3, 1, 2), Release::new(3, 2, 0)), (Release::new(3, 2, 1), Release::NEXT)]),
-        /// A consumer with manual assignment looks up the coordinator once, and then reuses the stale result. If that
-        /// coordinator fails, the consumer never commits again.
+        /// A consumer with manual assignment looks up the coordinator only once, and reuses the result even when it is
+        /// stale. If that coordinator fails, the consumer never commits again.
         Once("once", "KAFKA-10793", [(Release::new(2, 6, 2), Release::new(2, 7, 0)), (Release::new(2, 7, 1), Release::new(3, 1, 1))]),
         /// A consumer with manual assignment looks up the coordinator in every `poll`, even if it never commits. `poll`
         /// returns no records until a coordinator is found.
@@ -21,8 +22,9 @@ rule! {
 }
 
 impl LoneCoordinator {
-    /// Returns whether a consumer with manual assignment looks up the group coordinator for auto-commit. `has_looked`:
-    /// the consumer has looked it up before, and no other call has needed the coordinator after that.
+    /// Returns whether a consumer with manual assignment looks up the group coordinator for auto-commit. `has_looked`
+    /// is true if the consumer has looked up the coordinator before, and no other call has needed the coordinator
+    /// since.
     pub fn looks(self, has_looked: bool) -> bool {
         match self {
             LoneCoordinator::Never => false,

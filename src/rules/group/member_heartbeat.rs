@@ -15,7 +15,8 @@ rule! {
 }
 
 impl MemberHeartbeat {
-    /// Returns whether the consumer sends heartbeats. `syncing`: it waits for its assignment. `stable`: it has one.
+    /// Returns whether the consumer sends heartbeats. `syncing` is true if the consumer is waiting for its assignment.
+    /// `stable` is true if it has an assignment.
     pub fn is_sent(self, syncing: bool, stable: bool) -> bool {
         stable || (syncing && self == MemberHeartbeat::WhenSyncing)
     }

@@ -9,8 +9,9 @@ rule! {
         /// The consumer does not retry a commit for an unknown topic. If the commit precedes a rebalance, the consumer
         /// rejoins immediately.
         GivesUp("gives-up", "before KAFKA-6829", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// The consumer retries a commit for an unknown topic until it times out. Before a rebalance that takes
-        /// `max.poll.interval.ms`, and meanwhile the remaining partitions are not consumed.
+        /// The consumer retries an offset commit for an unknown topic until the commit times out. For the commit before
+        /// a rebalance, the timeout is `max.poll.interval.ms`, and the remaining partitions are not consumed during
+        /// that time.
         TriesAgain("tries-again", "KAFKA-6829", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }

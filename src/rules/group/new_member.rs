@@ -8,8 +8,8 @@ rule! {
     NewMember("new-member", Coordinators) {
         /// The coordinator adds a new member immediately, and keeps it for as long as its JoinGroup request waits.
         AtOnce("at-once", "before KAFKA-7610", [(Release::FIRST, Release::new(2, 1, 1))]),
-        /// The coordinator adds a new member immediately, and keeps it for at most five minutes while its JoinGroup
-        /// request waits.
+        /// The coordinator adds a new member to the group immediately. It removes the member if its JoinGroup request
+        /// has waited for five minutes.
         Expires("expires", "KAFKA-7610", [(Release::new(2, 1, 1), Release::new(2, 2, 0))]),
         /// The coordinator first sends a new consumer a member id, and adds it when it joins with that id. Its
         /// JoinGroup request may then wait for at most five minutes.

@@ -8,8 +8,9 @@ rule! {
     NewSubscription("new-subscription", Members) {
         /// The group leader requests metadata for the topics of its group and for its own subscription.
         OfBoth("of-both", "KAFKA-10056", [(Release::FIRST, Release::new(2, 4, 1)), (Release::new(2, 5, 1), Release::NEXT)]),
-        /// A group leader that commits before it rejoins requests metadata only for the topics of its group. A topic
-        /// that it has just subscribed to stays unassigned until `metadata.max.age.ms` has passed.
+        /// If the group leader commits offsets before it rejoins, it requests metadata only for the topics that the
+        /// group already consumes. A topic that the leader has just subscribed to stays unassigned until
+        /// `metadata.max.age.ms` has passed.
         OfGroup("of-group", "KAFKA-9181", [(Release::new(2, 4, 1), Release::new(2, 5, 1))]),
     }
 }

@@ -12,9 +12,10 @@ rule! {
         /// Offsets expire `offsets.retention.minutes` after the last member has left the group. For standalone
         /// consumers the time counts from the commit.
         AfterMembers("after-members", "KIP-211", [(Release::new(2, 1, 0), Release::new(2, 4, 0))]),
-        /// Offsets expire after the group has become empty. In a group with members, offsets of topics without a
-        /// subscriber expire too, counted from their commit. While members join, their topics are unknown, so a group
-        /// that was empty seems to subscribe to nothing.
+        /// Committed offsets expire after the group has become empty. In a group with members, the offsets of topics
+        /// that no member subscribes to also expire, with the retention time counted from the commit. While members are
+        /// joining, the coordinator does not know their topics. A group that was empty then seems to subscribe to
+        /// nothing.
         Unsubscribed("unsubscribed", "KIP-496", [
             (Release::new(2, 4, 0), Release::new(2, 8, 2)),
             (Release::new(3, 0, 0), Release::new(3, 0, 1)),

@@ -10,7 +10,8 @@ rule! {
         /// During a rebalance `poll` only waits for the group, and returns no records.
         JoinsFirst("joins-first", "before KAFKA-8421", [(Release::FIRST, Release::new(2, 5, 0))]),
         /// During a rebalance `poll` returns the records that arrive, and waits at most until the next heartbeat is
-        /// due. No heartbeat is sent, so one is soon always due, and `poll` spins without waiting.
+        /// due. The consumer sends no heartbeats during the rebalance, so a heartbeat is soon permanently overdue, and
+        /// `poll` spins without waiting.
         UntilHeartbeat("until-heartbeat", "KAFKA-8421", [(Release::new(2, 5, 0), Release::new(2, 6, 1))]),
         /// During a rebalance `poll` returns the records that arrive, and blocks until the next response.
         UntilAnswer("until-answer", "KAFKA-10134", [(Release::new(2, 6, 1), Release::NEXT)]),
@@ -18,9 +19,9 @@ rule! {
 }
 
 impl PollWhileJoining {
-    /// Returns whether `poll` returns records during a rebalance. If the coordinator is unknown, `poll` waits for it,
-    /// and checks for records only when its timeout has expired (`is_over`). For 2.5.0 see rule
-    /// `poll-without-coordinator`.
+    /// Returns whether `poll` returns records during a rebalance. If the coordinator is unknown, `poll` waits for the
+    /// coordinator, and checks for records only when the poll timeout has expired (`is_over`). For the behaviour of
+    /// 2.5.0, see rule `poll-without-coordinator`.
     pub fn returns_records(self, knows_coordinator: bool, is_over: bool) -> bool {
         match self {
             PollWhileJoining::JoinsFirst => false,

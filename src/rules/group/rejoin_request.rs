@@ -1,8 +1,8 @@
 //! A consumer can forget that it must rejoin if its JoinGroup request is lost.
 //!
-//! A member rejoins when its subscription changes, and a group leader when a topic's partitions differ from those that
-//! it assigned. Both are detected by a comparison with what the member last *requested*. Once the request is sent, the
-//! difference is gone, whether or not a response arrives.
+//! A member rejoins when its subscription changes. A group leader also rejoins when a topic's partitions differ from
+//! the partitions that it assigned. The consumer detects both by comparing with the state at its last JoinGroup
+//! *request*. Once the request is sent, the comparison finds no difference, even if no response arrives.
 
 use crate::era::Release;
 

@@ -12,8 +12,8 @@ rule! {
             (Release::FIRST, Release::new(3, 0, 0)),
             (Release::new(3, 3, 0), Release::NEXT),
         ]),
-        /// The coordinator rejects the commit of a standalone consumer with a `group.instance.id` with
-        /// UNKNOWN_MEMBER_ID.
+        /// If a consumer has a `group.instance.id` but is not a group member, the coordinator rejects its offset
+        /// commits with UNKNOWN_MEMBER_ID.
         AsMember("as-member", "PR 9958", [(Release::new(3, 0, 0), Release::new(3, 3, 0))]),
     }
 }

@@ -1,15 +1,15 @@
 //! Fencing of static members needs a unique member id for each instance.
 //!
-//! A 2.3.0 coordinator that has loaded a group does not know when its state last changed (rule `empty-since`), until it
-//! changes again.
+//! A 2.3.0 coordinator builds that id from the time of the group's last state change. After it has loaded a group, the
+//! coordinator does not know that time (rule `empty-since`) until the group's state changes again.
 
 use crate::era::Release;
 
 rule! {
     /// Which suffix the group coordinator appends to the `group.instance.id` to form the id of a static member.
     StaticMemberId("static-member-id", Coordinators) {
-        /// The id of a static member ends with the time of the group's last state change. Two instances can get the
-        /// same id, and a new coordinator returns UNKNOWN_SERVER_ERROR.
+        /// The member id of a static member ends with the time of the group's last state change. Two instances can
+        /// therefore get the same id. A coordinator that has just loaded the group returns UNKNOWN_SERVER_ERROR.
         StateTime("state-time", "before KAFKA-8715", [(Release::new(2, 3, 0), Release::new(2, 3, 1))]),
         /// The id of a static member ends with a random UUID.
         Random("random", "KAFKA-8715", [

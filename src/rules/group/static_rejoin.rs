@@ -6,9 +6,10 @@ use crate::era::Release;
 rule! {
     /// What the group coordinator does when a static member rejoins and gets a new member id.
     StaticRejoin("static-rejoin", Coordinators) {
-        /// The coordinator responds to a rejoining static member immediately, with the current generation. If members
-        /// are waiting for their assignment, the leader assigns partitions to the old id, and the new id gets none.
-        /// After a failover the coordinator knows only the old id.
+        /// The coordinator responds to a rejoining static member immediately, with the current generation. If the
+        /// members are waiting for their assignment at that time, the group leader assigns partitions to the old member
+        /// id, and the new member id gets none. After a coordinator failover, the new coordinator knows only the old
+        /// member id.
         Answers("answers", "KIP-345", [(Release::FIRST, Release::new(2, 5, 0))]),
         /// The coordinator responds to a rejoining static member immediately, but starts a rebalance if members are
         /// waiting for their assignment.
@@ -49,7 +50,7 @@ pub enum Phase {
     Syncing,
     /// The group is in state Stable.
     Stable {
-        /// Whether the group would still select the same assignor.
+        /// Whether the group would still select the same assignor after the static member has rejoined.
         same_protocol: bool,
     },
 }
@@ -69,9 +70,10 @@ impl StaticRejoin {
         }
     }
 
-    /// Returns whether a rejoining group leader is told that it is the leader. `understands`: its JoinGroup version has
-    /// the field to skip the assignment. Otherwise the response names the old member id as the leader, so that the
-    /// consumer does not compute an assignment that would never be distributed.
+    /// Returns whether the JoinGroup response tells a rejoining static group leader that it is the leader.
+    /// `understands` is true if the consumer's JoinGroup version has the field to skip the assignment. If this returns
+    /// false, the response names the old member id as the leader. The consumer then does not compute an assignment,
+    /// which would never be distributed.
     pub fn tells_leader(self, understands: bool) -> bool {
         self == StaticRejoin::SkipsAssignment && understands
     }

@@ -1,36 +1,39 @@
 //! The sticky assignors compute different assignments in different releases. They differ in how they resolve claims
 //! (the partitions that a member reports as owned), and in how they distribute the remaining partitions.
 //!
-//! The rule has one value for each release that changed the assignments. Each method reports one difference between
-//! them.
+//! The enum has one variant for each release that changed the assignments. Each of its methods reports one difference
+//! between those releases.
 
 use crate::era::Release;
 
 rule! {
     /// Which algorithm the sticky and cooperative-sticky assignors of the consumer use.
     StickyAssignor("sticky-assignor", Members) {
-        /// The sticky assignors accept every ownership claim, even if two members claim one partition. They handle the
-        /// members with the most partitions first.
+        /// The sticky assignors believe every member that reports that it owns a partition, even if two members report
+        /// the same partition. They handle the members with the most partitions first.
         AsClaimed("as-claimed", "KIP-54", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// If two members claim one partition, the sticky assignors accept the claim from the newer generation.
+        /// If two members both report that they own a partition, the sticky assignors believe the member with the newer
+        /// generation.
         NewestGeneration("newest-generation", "KIP-341", [(Release::new(2, 3, 0), Release::new(2, 4, 0))]),
         /// The sticky assignors move partitions without an owner before partitions with an owner.
         UnassignedFirst("unassigned-first", "KAFKA-8179", [(Release::new(2, 4, 0), Release::new(2, 5, 1))]),
         /// The sticky assignors use a separate, capacity-based algorithm if all members have the same subscription. If
-        /// two members claim one partition, it accepts both claims.
+        /// two members both report that they own a partition, this algorithm treats both as owners.
         EqualApart("equal-apart", "KAFKA-9987", [(Release::new(2, 5, 1), Release::new(2, 8, 1))]),
-        /// If two members of the same generation claim one partition, the sticky assignors discard both claims.
+        /// If two members of the same generation both report that they own a partition, the sticky assignors treat
+        /// neither as the owner.
         DoubleVoid("double-void", "KAFKA-13081", [(Release::new(2, 8, 1), Release::new(3, 0, 0))]),
         /// The sticky assignors give each member an exact quota of partitions, and sort partitions by topic.
         Quotas("quotas", "KAFKA-12464", [(Release::new(3, 0, 0), Release::new(3, 4, 1))]),
-        /// The sticky assignors accept an ownership claim from an older generation if the partition has no newer claim.
+        /// If a member of an older generation reports that it owns a partition, the sticky assignors believe it, unless
+        /// a member of a newer generation reports the same partition.
         OlderClaims("older-claims", "KAFKA-14639", [(Release::new(3, 4, 1), Release::new(3, 5, 0))]),
         /// The sticky assignors consider the racks of members and replicas.
         Racks("racks", "KIP-881", [(Release::new(3, 5, 0), Release::new(3, 5, 2))]),
-        /// The sticky assignors treat a difference of one partition between two members as balanced.
+        /// The sticky assignors treat an assignment as balanced if the partition counts of two members differ by one.
         OneMore("one-more", "KAFKA-15106", [(Release::new(3, 5, 2), Release::new(3, 7, 1))]),
-        /// The sticky assignors choose the partitions that a member keeps by partition number across topics, and
-        /// rack-aware assignment respects the quotas.
+        /// When the sticky assignors choose which partitions a member keeps, they order the partitions of all topics by
+        /// partition number. Rack-aware assignment respects each member's quota of partitions.
         ByNumber("by-number", "KAFKA-16277, KAFKA-15170", [(Release::new(3, 7, 1), Release::NEXT)]),
     }
 }
@@ -47,18 +50,20 @@ impl StickyAssignor {
         self == StickyAssignor::AsClaimed
     }
 
-    /// Returns whether a member's claim to own a partition has a generation, so that the newer of two claims wins.
+    /// Returns whether a member reports a generation with the partitions that it owns. If two members report the same
+    /// partition, the newer generation then wins.
     pub fn compares_claims(self) -> bool {
         self >= StickyAssignor::NewestGeneration
     }
 
-    /// Returns whether the sticky assignor first sorts partitions by the number of partitions that their owners have.
+    /// Returns whether the sticky assignor first sorts the partitions by how many partitions the current owner of each
+    /// has.
     pub fn sorts_by_load(self) -> bool {
         self <= StickyAssignor::UnassignedFirst
     }
 
-    /// Returns whether the sticky assignor moves unassigned partitions first, unless a member had to revoke a
-    /// partition.
+    /// Returns whether the sticky assignor handles unassigned partitions first when it balances. It does not if a
+    /// member had to revoke a partition.
     pub fn moves_unassigned_first(self) -> bool {
         self >= StickyAssignor::UnassignedFirst
     }
@@ -68,9 +73,9 @@ impl StickyAssignor {
         self >= StickyAssignor::EqualApart
     }
 
-    /// Returns whether the sticky assignor forgets the owned partitions of some members when subscriptions differ. It
-    /// has already read the user data of the members before the first different subscription, and does not rewind those
-    /// buffers (until KAFKA-12675).
+    /// Returns whether the sticky assignor forgets the owned partitions of some members when the subscriptions are not
+    /// all equal. By the time the assignor finds a different subscription, it has already read the user data of the
+    /// preceding members. Until KAFKA-12675 it does not rewind those buffers, so it cannot read them again.
     pub fn reads_claims_once(self) -> bool {
         matches!(self, StickyAssignor::EqualApart | StickyAssignor::DoubleVoid)
     }
@@ -87,8 +92,7 @@ impl StickyAssignor {
         self >= StickyAssignor::Quotas
     }
 
-    /// Returns whether the sticky assignor remembers the newest generation that it has seen from one assignment to the
-    /// next.
+    /// Returns whether the sticky assignor remembers, between two assignments, the newest generation that it has seen.
     pub fn remembers_generation(self) -> bool {
         self >= StickyAssignor::Quotas
     }
@@ -98,15 +102,15 @@ impl StickyAssignor {
         self <= StickyAssignor::DoubleVoid
     }
 
-    /// Returns whether the sticky assignor accepts a member's ownership claim from an older generation if no newer
-    /// claim conflicts with it.
+    /// Returns whether the sticky assignor treats a member of an older generation as the owner of a partition, provided
+    /// that no member of a newer generation reports the same partition.
     pub fn honours_older_claims(self) -> bool {
         self >= StickyAssignor::OlderClaims
     }
 
-    /// Returns whether the sticky assignor records a member as a partition's owner even though it rejects the member's
-    /// claim as being from an older generation. The next claim is then compared with the rejected claim, not with the
-    /// newer one.
+    /// Returns whether the sticky assignor records a member as a partition's owner even after it has rejected that
+    /// member's ownership for being from an older generation. If another member then reports the partition, the
+    /// assignor compares its generation with the rejected one, not with the newest one.
     pub fn forgets_the_newer_owner(self) -> bool {
         matches!(self, StickyAssignor::OlderClaims | StickyAssignor::Racks)
     }

@@ -1,5 +1,6 @@
-//! A member that has missed a rebalance claims partitions that other members own by then. The cooperative-sticky
-//! assignor needs the generation of a claim to detect that.
+//! A member that has missed a rebalance still reports that it owns its old partitions, although other members own them
+//! by then. To detect this, the cooperative-sticky assignor needs the generation in which the member got the
+//! partitions.
 
 use crate::era::Release;
 

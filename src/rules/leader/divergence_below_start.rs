@@ -1,15 +1,16 @@
 //! A follower adopts the leader's log start offset from every successful fetch response. It cannot adopt a log start
 //! offset that is beyond its own log end offset.
 //!
-//! Leaders detect divergence from 2.7, but followers request the check only from 2.8.
+//! Leaders can detect a diverged follower log in a Fetch request from 2.7, but followers request this check only from
+//! 2.8.
 
 use crate::era::Release;
 
 rule! {
     /// How a leader responds to a follower whose log has diverged and ends below the leader's log start offset.
     DivergenceBelowStart("divergence-below-start", Answering) {
-        /// The leader returns the diverging epoch. The follower throws an exception, and stops fetching the partition
-        /// until the next election.
+        /// The leader returns the diverging epoch, which ends below its log start offset. The follower throws an
+        /// exception, and stops fetching the partition until the next election.
         DivergingEpoch("diverging-epoch", "before KAFKA-12996", [
             (Release::new(2, 7, 0), Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),
@@ -25,7 +26,7 @@ rule! {
 
 impl DivergenceBelowStart {
     /// Returns whether the leader responds with OFFSET_OUT_OF_RANGE to a fetch below its log start offset. `diverges`
-    /// is whether the follower's log has diverged.
+    /// is true if the follower's log has diverged from the leader's.
     pub fn refuses(self, diverges: bool) -> bool {
         !diverges || self == DivergenceBelowStart::OutOfRange
     }

@@ -1,15 +1,17 @@
-//! The coordinator adds a partition to a transaction before the producer writes to it, so a partition can get a marker
-//! for a transaction that has no records there.
+//! The coordinator adds a partition to a transaction before the producer writes to the partition. A partition can
+//! therefore get a transaction marker although the transaction wrote no records to it.
 
 use crate::era::Release;
 
 rule! {
     /// How a leader treats a transaction marker for a transaction that has no records in the partition.
     EmptyTransaction("empty-transaction", Producing) {
-        /// A marker without records counts as a transaction: it blocks `read_committed` consumers until it is
-        /// replicated, and an abort is added to the transaction index.
+        /// A transaction marker counts as a transaction even if the partition has no records of that transaction. The
+        /// marker blocks `read_committed` consumers until it is replicated, and an abort is added to the transaction
+        /// index.
         Counts("counts", "KIP-98", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// A marker without records does not count as a transaction, so `read_committed` consumers do not wait for it.
+        /// A transaction marker for which the partition has no records does not count as a transaction, so
+        /// `read_committed` consumers do not wait for the marker.
         Ignored("ignored", "KAFKA-10702", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }

@@ -1,8 +1,8 @@
 //! A consumer with stale metadata can keep reading from a leader that has become a follower, unless its leader epoch is
 //! fenced.
 //!
-//! The broker's `replica.selector.class` only makes a leader *recommend* a closer replica. Any replica serves a recent
-//! enough consumer regardless of that setting.
+//! The broker's `replica.selector.class` only makes a leader *recommend* a closer replica. Regardless of that setting,
+//! any replica serves a consumer whose Fetch version is recent enough.
 
 use crate::era::Release;
 

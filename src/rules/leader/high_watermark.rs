@@ -1,7 +1,8 @@
 //! While an ISR change is pending, the controller may elect a leader from either the old or the proposed ISR.
 //!
-//! In every release the high watermark also waits for a replica outside the ISR that was caught up within the lag time.
-//! Such a replica is about to join, and never could if the high watermark kept moving ahead of it.
+//! In every release the high watermark also waits for a replica outside the ISR that was caught up within
+//! `replica.lag.time.max.ms`. Such a replica is about to join the ISR. It could never join if the high watermark kept
+//! moving ahead of it.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
@@ -14,8 +15,8 @@ rule! {
         /// The high watermark waits for the current and the proposed ISR, and does not advance while the ISR is smaller
         /// than `min.insync.replicas`.
         MaximalIsrAboveMinimum("maximal-isr-above-minimum", "KAFKA-15583", [(Release::new(3, 7, 0), Release::NEXT)]),
-        /// The high watermark waits only for the current ISR, not for a proposed one. No release does this: the option
-        /// exists to show why that is unsafe.
+        /// The high watermark waits only for the current ISR, not for a proposed ISR. No release does this. The variant
+        /// exists to show why it is unsafe.
         CommittedIsr("committed-isr", "KIP-497, rejected", []),
     }
 }

@@ -1,7 +1,7 @@
 //! An `acks=all` produce request can time out if the leader does not recompute the high watermark after an ISR shrink.
 //!
-//! A follower's fetch makes the leader recompute the high watermark only if the follower's position moves. Once all
-//! remaining ISR members have every record, that needs another append.
+//! A follower's fetch makes the leader recompute the high watermark only if the follower's fetch offset has advanced.
+//! If all remaining ISR members already have every record, no fetch offset advances until the next append.
 
 use crate::era::Release;
 

@@ -17,8 +17,9 @@ rule! {
 }
 
 impl IsrAdmission {
-    /// Returns whether a follower with this log end offset may join the ISR. A new leader's high watermark may be below
-    /// what the previous leader committed, so any record before the start of its epoch may be committed.
+    /// Returns whether a follower with this log end offset may join the ISR. The start offset of the leader's epoch
+    /// matters because a new leader's high watermark may be lower than the previous leader's. Any record before that
+    /// start offset may already be committed.
     pub fn admits(self, follower_end: Offset, high_watermark: Offset, epoch_start: Offset) -> bool {
         match self {
             IsrAdmission::AtHighWatermark => follower_end >= high_watermark,

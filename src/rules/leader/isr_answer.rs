@@ -1,16 +1,16 @@
 //! The response to an old ISR change can clear a newer one, which then stays pending forever.
 //!
-//! A leader queues one change for each partition, from the proposal until the controller responds. Up to 2.8 a
-//! LeaderAndIsr request removes a partition's change from the queue even if it is in flight, so a new one can be
-//! queued. The response to the old change then removes the *new* one, which is never sent.
+//! A leader queues one ISR change for each partition, from the proposal until the controller responds. Up to 2.8 a
+//! LeaderAndIsr request removes a partition's change from the queue even if the change is in flight, so a new change
+//! can be queued. The response to the old change then removes the *new* change, which is never sent.
 
 use crate::era::Release;
 
 rule! {
     /// Which pending ISR change a leader clears when the controller responds.
     IsrAnswer("isr-answer", Committing) {
-        /// The leader clears whichever ISR change is pending when the controller's response arrives, even a newer one
-        /// that was never sent.
+        /// When the controller's response arrives, the leader clears whichever ISR change is pending. This may be a
+        /// newer change that the leader has not sent yet.
         ClearsWhateverIsPending("clears-whatever-is-pending", "KIP-497", [
             (Release::new(2, 7, 0), Release::new(3, 0, 0)),
         ]),
@@ -31,8 +31,8 @@ impl IsrAnswer {
         }
     }
 
-    /// Returns whether an AlterPartition response removes the partition's queued ISR change on the leader. `is_own` is
-    /// whether the response belongs to that change.
+    /// Returns whether a leader removes a partition's queued ISR change when an AlterPartition response arrives.
+    /// `is_own` is true if the response is for the queued change.
     pub fn answer_clears(self, is_own: bool) -> bool {
         match self {
             IsrAnswer::ClearsWhateverIsPending => true,

@@ -1,9 +1,10 @@
 //! An unexpected error from the controller can freeze a partition's ISR.
 //!
-//! The leader retries the change from within the response handler. The old change is still queued at that point, and
-//! the queue holds only one for each partition, so the retry is dropped. Up to 3.0 this goes unnoticed, and the change
-//! stays pending until the next election. From 3.1 (KAFKA-13254) the leader notices and reverts to its previous ISR.
-//! From 3.2.1 (KAFKA-14010) the old change is removed first.
+//! The leader retries the ISR change from within the response handler. The failed change is still queued at that point,
+//! and the queue holds only one change for each partition, so the retry is dropped. Up to 3.0 the leader does not
+//! notice this, and the change stays pending until the next election. From 3.1 (KAFKA-13254) the leader notices and
+//! reverts to its previous ISR. From 3.2.1 (KAFKA-14010) the leader removes the failed change from the queue before it
+//! retries.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -35,7 +36,7 @@ impl IsrAnswerError {
     /// Returns what the leader does with an ISR change that failed with `error`.
     pub fn decide(self, error: KafkaError) -> Refused {
         match (self, error) {
-            // The leader's state is stale, and the controller is about to send the current state.
+            // The leader's partition state is stale, and the controller is about to send the current state.
             (
                 _,
                 KafkaError::UnknownTopicOrPartition

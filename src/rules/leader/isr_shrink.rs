@@ -1,4 +1,4 @@
-//! Removing a silent follower that has every record shrinks the ISR needlessly.
+//! If a follower has stopped fetching but has every record, removing it from the ISR is unnecessary.
 
 use crate::era::Release;
 use crate::ids::Offset;

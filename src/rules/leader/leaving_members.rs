@@ -24,7 +24,7 @@ rule! {
 }
 
 impl LeavingMembers {
-    /// Returns the replicas whose positions a leader tracks, given the assignment and the ISR.
+    /// Returns the replicas whose log end offsets a leader tracks, given the assigned replicas and the ISR.
     pub fn accounted<'a>(self, assigned: &'a [BrokerId], isr: &[BrokerId]) -> Cow<'a, [BrokerId]> {
         match self {
             LeavingMembers::Forgotten => Cow::Borrowed(assigned),

@@ -10,11 +10,11 @@ use crate::era::Release;
 use crate::ids::{BrokerId, NodeId};
 
 rule! {
-    /// Which other brokers a broker considers alive.
+    /// Which other brokers a broker treats as alive.
     LiveBrokers("live-brokers", Committing) {
         /// The broker trusts the list of live brokers in the last UpdateMetadata request that it received.
         ToldLast("told-last", "before KIP-631", [(Release::FIRST, Release::NEXT)]),
-        /// The broker considers every broker alive that an UpdateMetadata request has ever listed. No release does
+        /// The broker treats another broker as alive if any UpdateMetadata request has ever listed it. No release does
         /// this.
         EverTold("ever-told", "no release", []),
     }

@@ -1,5 +1,6 @@
-//! A marker's epoch fences older producers only while the partition keeps the producer's state. Without the marker's
-//! timestamp, a producer that has no batches in the partition looks idle and expires early.
+//! The producer epoch in a transaction marker fences older producers only while the partition keeps the producer's
+//! state. If the broker does not record the marker's timestamp, a producer without batches in the partition looks idle,
+//! and its state expires early.
 
 use crate::era::Release;
 
@@ -8,8 +9,9 @@ rule! {
     MarkerMemory("marker-memory", Transactions) {
         /// The broker records the marker's offset and timestamp, as if it were the producer's last batch.
         LikeABatch("like-a-batch", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The broker records neither the offset nor the timestamp of a transaction marker. If it has no batch from the
-        /// producer, the producer's state expires within ten minutes, and the old epoch is unfenced again.
+        /// The broker records neither the offset nor the timestamp of a transaction marker. If the broker has no batch
+        /// from the producer, the producer's state expires within ten minutes. The broker then accepts the old producer
+        /// epoch again.
         Nothing("nothing", "KAFKA-5494", [(Release::new(1, 0, 0), Release::new(2, 4, 1))]),
         /// The broker records the marker's timestamp, so the marker delays the expiry of the producer's state.
         Time("time", "KAFKA-9144", [(Release::new(2, 4, 1), Release::NEXT)]),

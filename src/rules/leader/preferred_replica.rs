@@ -4,8 +4,8 @@
 //! of 2.4 picks the leader if it is in the consumer's rack, or if no replica is. In other cases it picks the most
 //! caught-up replica in that rack.
 //!
-//! From the release that picks only in-sync replicas, a consumer also drops a preferred replica that it cannot reach
-//! (KAFKA-14379).
+//! Starting with the release whose leaders recommend only in-sync replicas, a consumer also stops using a preferred
+//! replica that it cannot reach (KAFKA-14379).
 
 use crate::era::Release;
 use crate::ids::{BrokerId, Offset};
@@ -16,10 +16,10 @@ rule! {
     PreferredReplica("preferred-replica", Answering) {
         /// The leader never recommends another replica.
         Nobody("nobody", "before KIP-392", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The leader recommends a replica that has the fetch offset, but responds only after the fetch has waited like
-        /// an empty one.
+        /// The leader recommends a read replica whose log contains the fetch offset. It delays this response as it
+        /// delays a fetch that finds no records.
         AnyThatHasTheOffset("any-that-has-the-offset", "KIP-392", [(Release::new(2, 4, 0), Release::new(3, 2, 0))]),
-        /// The leader recommends a replica that has the fetch offset, and responds at once.
+        /// The leader recommends a read replica whose log contains the fetch offset, and responds at once.
         AtOnce("at-once", "KAFKA-13767", [(Release::new(3, 2, 0), Release::new(3, 3, 2))]),
         /// The leader responds at once, and recommends only an in-sync replica, so consumers are not sent repeatedly to
         /// a lagging one.

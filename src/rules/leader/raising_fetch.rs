@@ -1,22 +1,25 @@
-//! A follower usually learns one fetch late that its own fetch has advanced the high watermark.
+//! When a follower's fetch advances the high watermark, the follower usually learns the new value only from the
+//! response to its next fetch.
 //!
-//! The leader reads the log first, and then updates the follower's position. Three releases then put the resulting
-//! offsets into the fetch response.
+//! The leader reads the log first, and then updates the follower's position. Only three releases put the offsets that
+//! result from this update into the same fetch response.
 //!
 //! Left out: between the two steps, another thread may move the log start offset beyond the records in the response.
 
 use crate::era::Release;
 
 rule! {
-    /// Which high watermark a leader returns for a follower's fetch that advances it and completes at once.
+    /// Which high watermark a leader returns if a follower's fetch advances the high watermark and is answered without
+    /// delay.
     RaisingFetch("raising-fetch", Answering) {
-        /// The leader responds to a follower's fetch with the new high watermark that this fetch has produced.
+        /// If a follower's fetch advances the high watermark, the leader returns the new high watermark in the response
+        /// to that same fetch.
         Raised("raised", "before KAFKA-7104", [
             (Release::new(1, 0, 0), Release::new(1, 0, 2)),
             (Release::new(1, 1, 0), Release::new(1, 1, 1)),
         ]),
-        /// The leader returns the high watermark from before the fetch. The follower learns the new one with its next
-        /// fetch.
+        /// The leader returns the high watermark that it had before the fetch. The follower learns the new high
+        /// watermark with its next fetch.
         AsRead("as-read", "KAFKA-7104", [
             (Release::FIRST, Release::new(1, 0, 0)),
             (Release::new(1, 0, 2), Release::new(1, 1, 0)),

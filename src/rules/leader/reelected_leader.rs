@@ -1,10 +1,10 @@
 //! A leader that misses an election can advance its high watermark over records that its followers have truncated.
 //!
-//! A broker resets its followers' positions when it becomes the leader (`Partition.makeLeader`, `isNewLeader`, since
-//! KAFKA-2721). A broker that is already the leader keeps them, assuming that no follower has truncated. That is wrong
-//! if another broker led between its two epochs. KIP-320 fences fetches by epoch, but not the positions recorded
-//! earlier. No release fixes this, and it has no KAFKA number. With KRaft, a leader misses an election if it reads two
-//! elections in one metadata delta.
+//! A broker resets the recorded log end offsets of its followers when it becomes the leader (`Partition.makeLeader`,
+//! `isNewLeader`, since KAFKA-2721). A broker that is re-elected while it is already the leader keeps these offsets,
+//! and assumes that no follower has truncated. The assumption is wrong if another broker was the leader in between.
+//! KIP-320 fences fetches by epoch, but does not invalidate offsets that were recorded earlier. No release fixes this,
+//! and it has no KAFKA number. With KRaft, a leader misses an election if it reads two elections in one metadata delta.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
@@ -12,9 +12,10 @@ use crate::ids::LeaderEpoch;
 rule! {
     /// Whether a leader that is elected again keeps its followers' log positions.
     ReelectedLeader("reelected-leader", Committing) {
-        /// The leader keeps the follower positions from its previous epoch.
+        /// A re-elected leader keeps the follower positions that it recorded in its previous leader epoch.
         Remembers("remembers", "KAFKA-2721", [(Release::FIRST, Release::NEXT)]),
-        /// The leader resets the follower positions if another broker may have led in between. No release does this.
+        /// A re-elected leader resets the recorded positions of its followers if another broker may have been the
+        /// leader in between. No release does this.
         Forgets("forgets", "no release", []),
     }
 }

@@ -1,4 +1,4 @@
-//! A fetcher whose session drops the leader epoch is not fenced after it misses an election.
+//! If a fetch session does not cache the leader epoch, a fetcher that misses an election is not fenced.
 //!
 //! With KIP-320 every fetch carries the fetcher's current leader epoch, and a leader in another epoch rejects it. Fetch
 //! sessions (KIP-227) are older, and cached every field of a partition except that one. Up to 2.4 the leader therefore
@@ -10,7 +10,8 @@ use crate::messages::fetch::FetchPartition;
 rule! {
     /// Whether a leader's fetch session caches the leader epoch that the fetcher sent for a partition.
     SessionEpochs("session-epochs", Answering) {
-        /// The session drops the leader epoch, so the leader checks it only when the session is created.
+        /// The fetch session does not cache the fetcher's leader epoch, so the leader checks the epoch only when the
+        /// session is created.
         Forgotten("forgotten", "before KAFKA-9338", [(Release::FIRST, Release::new(2, 5, 0))]),
         /// The session caches the leader epoch, so the leader checks it on every fetch.
         Kept("kept", "KAFKA-9338", [(Release::new(2, 5, 0), Release::NEXT)]),

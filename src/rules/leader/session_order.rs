@@ -1,17 +1,19 @@
 //! The order of partitions in a fetch session keeps size-limited responses fair.
 //!
-//! Such a response has records from the first partitions that have any, so a partition that got records moves to the
-//! end. Up to 2.8 a partition that got only a new high watermark moves too, so when responses are full it waits another
-//! round for its records (KAFKA-12330).
+//! A size-limited response has records only from the first partitions that have new records. A partition that got
+//! records therefore moves to the end of the order. Up to 2.8 a partition that got only a new high watermark also moves
+//! to the end. If responses are full, that partition waits another round for its records (KAFKA-12330).
 
 use crate::era::Release;
 
 rule! {
     /// Which partitions a leader moves to the end of a fetch session after a response.
     SessionOrder("session-order", Answering) {
-        /// The leader moves every partition that appears in the response to the end of the fetch session.
+        /// The leader moves a partition to the end of the fetch session's partition order whenever the partition
+        /// appears in a response.
         Told("told", "KIP-227", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// The leader moves only the partitions for which the response has records to the end of the fetch session.
+        /// The leader moves a partition to the end of the fetch session's partition order only if the response has
+        /// records for that partition.
         Given("given", "KAFKA-12330", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }

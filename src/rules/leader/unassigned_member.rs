@@ -1,5 +1,6 @@
-//! With ZooKeeper, the ISR has unassigned members between the last two steps of a reassignment (rule
-//! `leaving-members`), and for longer if the controller is delayed there.
+//! With ZooKeeper, the ISR can contain brokers that are not assigned replicas of the partition. This happens between
+//! the last two steps of a reassignment (rule `leaving-members`), and lasts longer if the controller is delayed between
+//! those steps.
 
 use crate::era::Release;
 

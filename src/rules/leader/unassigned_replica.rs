@@ -1,7 +1,8 @@
-//! A broker may learn before the leader does that it has become a replica.
+//! A broker can learn that it is a new replica of a partition before the partition's leader learns this.
 //!
-//! Up to 0.11 the leader throws while it updates follower positions, after it has updated those of the preceding
-//! partitions, so the whole request fails. From 3.3 the follower gets a retriable error.
+//! Up to 0.11 the leader throws an exception when such a broker fetches. The whole Fetch request fails, although the
+//! leader has already updated the follower's position in the preceding partitions. From 3.3 the follower gets a
+//! retriable error.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -12,9 +13,9 @@ rule! {
         /// If the fetching broker is not a replica of one partition, the leader returns an error for every partition in
         /// the request.
         RefusesAll("refuses-all", "before KAFKA-5758", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The leader returns no records for a partition of which the fetching broker is not a replica.
+        /// If the fetching broker is not a replica of a partition, the leader returns no records for that partition.
         SendsNothing("sends-nothing", "KAFKA-5758", [(Release::new(1, 0, 0), Release::new(3, 3, 0))]),
-        /// The leader returns an error only for the partition of which the fetching broker is not a replica.
+        /// If the fetching broker is not a replica of a partition, the leader returns an error for that partition only.
         Refuses("refuses", "KAFKA-13837", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
@@ -24,9 +25,9 @@ rule! {
 pub enum Stranger {
     /// The leader returns this error for every partition in the Fetch request.
     RefuseAll(KafkaError),
-    /// The leader returns no records for the partition of which the fetching broker is not a replica.
+    /// If the fetching broker is not a replica of a partition, the leader returns no records for that partition.
     SendNothing,
-    /// The leader returns this error only for the partition of which the fetching broker is not a replica.
+    /// If the fetching broker is not a replica of a partition, the leader returns this error for that partition only.
     Refuse(KafkaError),
 }
 

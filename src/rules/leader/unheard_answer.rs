@@ -12,10 +12,11 @@ use crate::era::Release;
 rule! {
     /// What a follower does with its fetch session after it has ignored a response from its leader.
     UnheardAnswer("unheard-answer", Answering) {
-        /// The follower continues its fetch session, so the leader does not resend the high watermark.
+        /// After the follower has ignored a response, it continues its fetch session, so the leader does not resend the
+        /// high watermark.
         GoesOn("goes-on", "KIP-227", [(Release::FIRST, Release::NEXT)]),
-        /// The follower starts a new session, in which the leader sends all partition state again. No release does
-        /// this.
+        /// The follower starts a new fetch session, in which the leader sends the state of all partitions again. No
+        /// release does this.
         BeginsAnew("begins-anew", "no release", []),
     }
 }

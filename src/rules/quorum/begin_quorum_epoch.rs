@@ -5,8 +5,8 @@ use crate::era::Release;
 rule! {
     /// To which voters the leader of a KRaft quorum sends BeginQuorumEpoch, and how often.
     BeginQuorumEpoch("begin-quorum-epoch", Electing) {
-        /// The leader sends BeginQuorumEpoch to each voter until it responds. A voter that restarts later knows no
-        /// leader, and starts an election.
+        /// The leader sends BeginQuorumEpoch to each voter only until that voter has responded. A voter that restarts
+        /// later knows no leader, and starts an election.
         Once("once", "KIP-595", [(Release::FIRST, Release::new(3, 9, 0))]),
         /// The leader sends BeginQuorumEpoch to all voters periodically.
         Repeated("repeated", "KAFKA-16536", [(Release::new(3, 9, 0), Release::new(4, 2, 0))]),

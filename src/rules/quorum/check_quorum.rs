@@ -5,7 +5,8 @@ use crate::era::Release;
 rule! {
     /// What the leader of a KRaft quorum does when a majority of the voters stops fetching from it.
     CheckQuorum("check-quorum", Electing) {
-        /// The quorum leader keeps leading without a majority. Brokers that are cut off with it still follow it.
+        /// The quorum leader stays the leader although a majority of the voters has stopped fetching. Brokers on its
+        /// side of a network partition keep following it.
         LeadsOn("leads-on", "before KAFKA-15489", [(Release::FIRST, Release::new(3, 7, 0))]),
         /// The quorum leader resigns if no majority has fetched for one and a half fetch timeouts.
         Resigns("resigns", "KAFKA-15489", [(Release::new(3, 7, 0), Release::NEXT)]),
@@ -13,7 +14,8 @@ rule! {
 }
 
 impl CheckQuorum {
-    /// Returns whether a leader without a fetching majority resigns. The only voter of a quorum never does.
+    /// Returns whether the quorum leader resigns when a majority of the voters has stopped fetching. A leader that is
+    /// the only voter never resigns.
     pub fn resigns(self, voters: usize) -> bool {
         self == CheckQuorum::Resigns && voters > 1
     }

@@ -1,7 +1,7 @@
 //! A broker can apply a metadata change up to 500 ms after it was committed.
 //!
-//! Records reach every replica immediately. The new high watermark arrives in the response to a later fetch, and that
-//! fetch waits for more records.
+//! New metadata records reach every replica immediately. But a replica learns the new high watermark only from the
+//! response to a later fetch, and the leader delays that response while it waits for more records.
 
 use crate::era::Release;
 use crate::ids::Offset;
@@ -13,8 +13,8 @@ rule! {
         WithTheNextRecord("with-the-next-record", "before KAFKA-14145", [
             (Release::FIRST, Release::new(4, 1, 0)),
         ]),
-        /// A replica learns the new high watermark immediately. Its fetch contains the high watermark that it knows,
-        /// and waits only until there is a higher one.
+        /// A replica learns the new high watermark immediately. Its Fetch request contains the high watermark that the
+        /// replica knows, and the leader responds as soon as it has a higher one.
         AtOnce("at-once", "KAFKA-14145", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }

@@ -1,13 +1,14 @@
-//! Topic names collide if they differ only in periods and underscores. The controller indexes names with periods
-//! replaced by underscores, but 3.3.1 looks up the original name when it removes an entry.
+//! Topic names collide if they differ only in periods and underscores. To detect this, the controller indexes each name
+//! with its periods replaced by underscores. When a topic is deleted, release 3.3.1 looks up the original name in that
+//! index instead.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the KRaft controller allows the name of a deleted topic to be reused if it contains a period.
+    /// Whether the KRaft controller allows the name of a deleted topic to be reused if the name contains a period.
     DeletedName("deleted-name", Controlling) {
-        /// A topic name with a period collides with the deleted topic of that name, until the controller has loaded a
-        /// newer snapshot.
+        /// If a deleted topic had a period in its name, a new topic with the same name is rejected as a name collision.
+        /// This lasts until the controller has loaded a newer snapshot.
         Collides("collides", "before KAFKA-14337", [(Release::FIRST, Release::new(3, 3, 2))]),
         /// The name of a deleted topic can be reused, even if it contains a period.
         Free("free", "KAFKA-14337", [(Release::new(3, 3, 2), Release::NEXT)]),
@@ -15,7 +16,8 @@ rule! {
 }
 
 impl DeletedName {
-    /// Returns whether the deleted topic `name` stays in the controller's index of colliding names.
+    /// Returns whether the deleted topic `name` stays in the index that the controller uses to detect colliding topic
+    /// names.
     pub fn stays(self, name: &str) -> bool {
         self == DeletedName::Collides && name.contains('.')
     }

@@ -1,8 +1,8 @@
 //! A replica that was reassigned away can be elected with an empty log.
 //!
-//! A replica that leaves an ISR that is below its minimum size has all committed records, and stays eligible (KIP-966).
-//! A replica that leaves because of a reassignment loses its log. If the partition is reassigned back while the ISR is
-//! empty, that replica may be elected.
+//! If a replica leaves an ISR that is below `min.insync.replicas`, the replica has all committed records, and stays
+//! eligible to lead (KIP-966). But a replica that leaves because of a reassignment loses its log. If the partition is
+//! reassigned back to that broker while the ISR is empty, the empty replica may be elected.
 
 rule! {
     /// Whether the KRaft controller keeps a replica in the eligible leader replicas (ELR) after it is reassigned away.

@@ -1,23 +1,23 @@
 //! A partition leader that discards a pending ISR change may commit records without waiting for a replica that the
 //! controller can already elect.
 //!
-//! The response to an ISR change can arrive before its record in the metadata log. By the time the leader reads that
-//! record, it may have proposed another ISR member.
+//! The controller's response to an ISR change can reach the leader before the change's record in the metadata log does.
+//! By the time the leader reads that record, it may have proposed to add another ISR member.
 //!
-//! Real brokers do this without injected faults: it takes three controllers and two followers that return together. It
-//! was observed in 3.9.2, where the leader waited for too few replicas for a tenth of a second.
+//! This happens on real brokers without injected faults. It needs three controllers, and two followers that catch up at
+//! the same time. It was observed in 3.9.2, where the leader waited for too few replicas for a tenth of a second.
 
 use crate::era::Release;
 use crate::ids::ZkVersion;
 
 rule! {
-    /// What a partition leader does with its pending ISR change when the metadata log delivers the ISR that it already
-    /// has.
+    /// What a partition leader does with its pending ISR change when it reads its current ISR, unchanged, from the
+    /// metadata log.
     IsrFromLog("isr-from-log", Committing) {
-        /// The leader discards its pending ISR change, and ignores the response. Until it reads the new ISR from the
-        /// metadata log, it commits records without the new member.
+        /// The leader discards its pending ISR change, and ignores the controller's response to it. Until the leader
+        /// reads the new ISR from the metadata log, it commits records without waiting for the new member.
         Forgotten("forgotten", "KAFKA-13790", [(Release::FIRST, Release::NEXT)]),
-        /// The leader keeps its pending ISR change if the metadata log delivers the ISR that it already has.
+        /// The leader keeps its pending ISR change when it reads its current ISR, unchanged, from the metadata log.
         Kept("kept", "no release", []),
     }
 }

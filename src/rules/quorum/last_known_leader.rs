@@ -7,8 +7,8 @@ use crate::ids::BrokerId;
 rule! {
     /// When the KRaft controller elects the last known leader of a partition whose ISR and ELR are empty.
     LastKnownLeader("last-known-leader", Controlling) {
-        /// The controller elects the last known leader as soon as it registers. That broker is still loading its log,
-        /// and does not serve clients yet.
+        /// The controller elects the last known leader as soon as that broker registers. The broker is still loading
+        /// its log at that time, and does not serve clients yet.
         AliveOrNot("alive-or-not", "before KAFKA-19522", [(Release::FIRST, Release::new(4, 1, 0))]),
         /// The controller elects the last known leader only when that broker is unfenced.
         IfAlive("if-alive", "KAFKA-19522", [(Release::new(4, 1, 0), Release::NEXT)]),
@@ -33,7 +33,7 @@ impl LastKnownLeader {
     ) -> Option<Vec<BrokerId>> {
         let has_leader = named.unwrap_or(before) != BrokerId::NONE;
         let (is_new, is_over) = match self {
-            // A partition that had no leader before records `BrokerId::NONE` as its last known leader.
+            // If the partition had no leader before this change, `BrokerId::NONE` is recorded as its last known leader.
             LastKnownLeader::AliveOrNot => (leaves_none_in_sync && known != [before], has_leader),
             LastKnownLeader::IfAlive => {
                 (named == Some(BrokerId::NONE) && known.is_empty(), has_leader && named.is_some())

@@ -7,7 +7,8 @@ use crate::time::Micros;
 rule! {
     /// What a KRaft controller does if its registration has not reached the active controller within five seconds.
     LateRegistration("late-registration", Electing) {
-        /// The controller treats a timed-out registration as still pending, and sends no other until it is restarted.
+        /// The controller treats its timed-out registration request as still pending. It does not try to register again
+        /// until it is restarted.
         GivenUp("given-up", "before KAFKA-20247", [(Release::FIRST, Release::new(4, 2, 1))]),
         /// The controller resends a registration that has timed out.
         SentAgain("sent-again", "KAFKA-20247", [(Release::new(4, 2, 1), Release::NEXT)]),

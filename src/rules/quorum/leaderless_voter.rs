@@ -1,12 +1,13 @@
-//! A leader announces itself only to the voters that it knows, so other voters must discover the leader themselves.
+//! A new quorum leader announces itself only to the voters that it knows. Other voters must discover the leader
+//! themselves.
 
 use crate::era::Release;
 
 rule! {
     /// What a KRaft voter that knows no leader does until it starts an election.
     LeaderlessVoter("leaderless-voter", Electing) {
-        /// A voter without a leader waits for BeginQuorumEpoch. A leader that does not count it as a voter never sends
-        /// one.
+        /// A voter that knows no leader waits for a BeginQuorumEpoch request. If the leader does not know that this
+        /// node is a voter, the leader never sends that request.
         Waits("waits", "before KAFKA-17030", [(Release::FIRST, Release::new(3, 9, 1))]),
         /// A voter without a leader sends Fetch requests to other controllers to discover the leader.
         Asks("asks", "KAFKA-17030", [(Release::new(3, 9, 1), Release::NEXT)]),

@@ -1,5 +1,5 @@
-//! A broker sends no other heartbeat while one is in flight, so a lost response can get it fenced. Rule
-//! `heartbeat-retry` says how long later releases wait for the response.
+//! A broker sends no other heartbeat while one is in flight, so a lost response can cause the controller to fence the
+//! broker. The rule `heartbeat-retry` says how long later releases wait for the response.
 
 use crate::era::Release;
 use crate::time::Micros;

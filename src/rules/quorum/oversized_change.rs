@@ -20,8 +20,8 @@ rule! {
 
 impl OversizedChange {
     /// Returns whether all metadata records that a request to `api` generates must fit into one batch of the metadata
-    /// log. Requests from brokers may use several batches, and so may ElectLeaders in releases that do not reject
-    /// oversized changes.
+    /// log. Requests from brokers may use several batches. ElectLeaders may also use several, in releases that do not
+    /// reject oversized changes.
     pub fn bounds(self, api: ApiKey) -> bool {
         match api {
             ApiKey::CreateTopics

@@ -8,18 +8,18 @@ use crate::era::Release;
 rule! {
     /// When the KRaft controller starts the timer for its next periodic preferred or unclean leader election.
     PeriodicElections("periodic-elections", Controlling) {
-        /// The controller starts the timer when a partition needs an election, so the election always waits for the
-        /// whole interval.
+        /// The controller starts the timer for the periodic election only when a partition needs an election. That
+        /// partition therefore always waits for the whole interval.
         FromTheNeed("from-the-need", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// The controller counts the interval from its last check, or from when it became active. A partition that
-        /// needs an election just before the next check gets it almost immediately.
+        /// The controller counts the interval from its last check, or from when it became active. If a partition starts
+        /// to need an election just before the next check, the election happens almost immediately.
         FromTheLastLook("from-the-last-look", "4.0.0", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
 
 impl PeriodicElections {
-    /// Returns whether the timer for the next periodic leader election runs. `something`: a partition needs an
-    /// election.
+    /// Returns whether the timer for the next periodic leader election runs. `something` is true if a partition needs
+    /// an election.
     pub fn counts(self, something: bool) -> bool {
         something || self == PeriodicElections::FromTheLastLook
     }

@@ -2,10 +2,10 @@
 //! release, to test that a checker detects it. [`crate::rules::planted`] has the bugs of brokers and clients.
 
 rule! {
-    /// Which bug is deliberately planted in the KRaft quorum or its controller, to test that a checker detects it. No
-    /// release has one.
+    /// Which bug is deliberately injected into the KRaft quorum or its controller, to test that a checker detects the
+    /// bug. No Kafka release has any of these bugs.
     PlantedInQuorum("planted-in-quorum", Planted) {
-        /// No bug is deliberately planted in the KRaft quorum.
+        /// No bug is deliberately injected into the KRaft quorum.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
         /// A voter grants its vote to every candidate, even if it has already voted in this epoch.
         VotesTwice("votes-twice", "no release", []),

@@ -21,15 +21,15 @@ impl PreVote {
     }
 
     /// Returns the maximum random delay before a KRaft voter that has lost its leader starts an election, or `None` for
-    /// no delay. The delay models that real voters never time out at exactly the same moment. With pre-vote, the
-    /// earlier voter is already connected when it becomes a candidate, and gets ahead. Without pre-vote it must connect
-    /// first, so a delay would have no effect.
+    /// no delay. The delay models that real voters never time out at exactly the same moment. With pre-vote, the voter
+    /// that times out first is already connected to the other voters when it becomes a candidate, so its vote requests
+    /// arrive first. Without pre-vote a candidate must first connect, so a delay would have no effect.
     pub fn spread(self) -> Option<Micros> {
         (self == PreVote::AsksFirst).then_some(Micros::from_millis(25))
     }
 
-    /// Returns whether a resigned leader keeps its election timeout when it learns of a newer epoch, instead of
-    /// choosing a new one.
+    /// Returns whether a quorum leader that has resigned keeps its election timeout when it learns of a newer epoch. If
+    /// not, it chooses a new timeout.
     pub(crate) fn resigned_keeps_timeout(self) -> bool {
         self == PreVote::AsksFirst
     }

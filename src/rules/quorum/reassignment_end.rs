@@ -1,5 +1,5 @@
-//! A reassignment that completes too early shrinks the ISR. One that waits for every replica is blocked by a dead
-//! broker.
+//! If a reassignment completes too early, it shrinks the ISR. If it waits for every target replica, a dead broker
+//! blocks it.
 
 use crate::era::Release;
 use crate::ids::BrokerId;

@@ -7,8 +7,9 @@ rule! {
     /// Which metadata offset all other brokers must reach before the KRaft controller lets a broker complete its
     /// controlled shutdown.
     ShutdownOffset("shutdown-offset", Controlling) {
-        /// Other brokers must reach the end of the metadata log as of the stopping broker's latest heartbeat. A broker
-        /// that always lags slightly delays the shutdown.
+        /// Before a broker may stop, the other brokers must have read the metadata log up to the end offset that the
+        /// log had at that broker's latest heartbeat. Another broker that always lags slightly therefore delays the
+        /// shutdown.
         MovesOn("moves-on", "before KAFKA-14292", [(Release::FIRST, Release::new(3, 3, 2))]),
         /// Other brokers must reach the metadata records that moved leadership away from the stopping broker.
         Fixed("fixed", "KAFKA-14292", [(Release::new(3, 3, 2), Release::NEXT)]),

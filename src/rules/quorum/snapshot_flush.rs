@@ -1,5 +1,5 @@
-//! The rename of a snapshot file survives a power failure immediately. If the content does not, the restarted node
-//! finds a snapshot of length zero, and cannot load the cluster metadata from it.
+//! The rename of a snapshot file is durable immediately, even if the file's content is not. If a power failure loses
+//! the content, the restarted node finds an empty snapshot and cannot load the cluster metadata from it.
 
 use crate::era::Release;
 

@@ -8,8 +8,8 @@ rule! {
     StaleBrokers("stale-brokers", Controlling) {
         /// The controller checks for expired broker sessions exactly when the earliest one expires.
         WhenDue("when-due", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// The controller checks eight times per session timeout, and fences one broker at a time. It fences a cleanly
-        /// stopped broker a second time when its session expires.
+        /// The controller checks for expired broker sessions eight times per session timeout, and fences one broker at
+        /// a time. A broker that has stopped cleanly is fenced a second time when its session expires.
         Periodically("periodically", "KAFKA-17793", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }

@@ -1,5 +1,5 @@
-//! During a controlled shutdown, a broker serves clients until the controller allows it to stop. That takes until every
-//! other broker has read the new leaders from the metadata log.
+//! During a controlled shutdown, a broker serves clients until the controller allows it to stop. The controller waits
+//! until every other broker has read the new partition leaders from the metadata log.
 
 use crate::era::Release;
 

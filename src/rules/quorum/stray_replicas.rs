@@ -5,8 +5,9 @@ use crate::era::Release;
 rule! {
     /// When a starting KRaft broker deletes the replicas of topics that were deleted while it was down.
     StrayReplicas("stray-replicas", Storing) {
-        /// The broker deletes stray replicas after it has become leader or follower. If the topic was recreated, it
-        /// deletes the new replica with the old one, and has none until the partition changes or the broker restarts.
+        /// The broker deletes stray replicas after it has become leader or follower. If the topic was recreated, the
+        /// broker deletes the new replica together with the old one. It then has no replica until the partition changes
+        /// or the broker restarts.
         AfterRoles("after-roles", "before KAFKA-14616", [(Release::FIRST, Release::new(3, 7, 0))]),
         /// The broker deletes stray replicas before it becomes leader or follower. The replica of a recreated topic
         /// starts empty.

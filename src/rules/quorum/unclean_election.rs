@@ -5,8 +5,8 @@ use crate::era::Release;
 rule! {
     /// Whether the KRaft controller honours `unclean.leader.election.enable`.
     UncleanElection("unclean-election", Controlling) {
-        /// The controller ignores `unclean.leader.election.enable`. Only an operator's command elects a replica that is
-        /// not in sync.
+        /// The controller ignores `unclean.leader.election.enable`. A replica that is not in sync is elected only if an
+        /// operator requests an unclean election.
         ByCommandOnly("by-command-only", "before KAFKA-12670", [(Release::FIRST, Release::new(3, 9, 0))]),
         /// The controller honours `unclean.leader.election.enable` in every election. It also checks partitions without
         /// a leader every five minutes.

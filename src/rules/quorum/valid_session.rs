@@ -1,7 +1,7 @@
 //! A restarted broker cannot register while the session of its previous incarnation is valid, which delays the restart.
 //!
-//! KAFKA-19047 (a broker that restarts during its controlled shutdown need not wait) is not modelled here. It is listed
-//! for 4.1.0, but `registerBroker` of 4.1.0 rejects the registration just as that of 4.0.0 does.
+//! KAFKA-19047 (a broker that restarts during its controlled shutdown need not wait) is not modelled here. That issue
+//! is listed as fixed in 4.1.0, but `registerBroker` rejects the registration in 4.1.0 just as in 4.0.0.
 
 use crate::era::Release;
 
@@ -12,18 +12,18 @@ rule! {
         /// The previous session of a broker blocks a new registration until it expires, unless the broker is fenced. A
         /// clean shutdown fences the broker, so it can register again immediately.
         Unfenced("unfenced", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// The previous session of a broker blocks a new registration until it expires, even if the broker is fenced. A
-        /// new controller starts a session for every broker, even one that stopped long ago.
+        /// The previous session of a broker blocks a new registration until that session expires, even if the broker is
+        /// fenced. A new controller starts a session for every broker, even for a broker that stopped long ago.
         HeardOf("heard-of", "KAFKA-17793", [(Release::new(4, 0, 0), Release::new(4, 1, 0))]),
-        /// The previous session of a broker blocks a new registration until it expires, even if the broker is fenced. A
-        /// new controller starts sessions only for unfenced brokers.
+        /// The previous session of a broker blocks a new registration until that session expires, even if the broker is
+        /// fenced. A new controller starts sessions only for unfenced brokers.
         HeardOfOrUnfenced("heard-of-or-unfenced", "KAFKA-19130", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl ValidSession {
     /// Returns whether the KRaft controller rejects the registration of a restarted broker because of the broker's
-    /// previous session. `heard_lately`: that session has not expired.
+    /// previous session. `heard_lately` is true if the previous session has not expired.
     pub fn blocks(self, heard_lately: bool, fenced: bool) -> bool {
         heard_lately && (self != ValidSession::Unfenced || !fenced)
     }

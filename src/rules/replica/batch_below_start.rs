@@ -39,7 +39,7 @@ pub enum Misfit {
 }
 
 /// Decides what a follower does with a batch of offsets `first` to `last`, when its log end offset `end` is above
-/// `first`. `is_empty`: the log start offset equals the log end offset.
+/// `first`. `is_empty` is true if the follower's log start offset equals its log end offset.
 pub fn decide(rule: BatchBelowStart, first: Offset, last: Offset, end: Offset, is_empty: bool) -> Misfit {
     match rule {
         BatchBelowStart::StartsAtBatch if is_empty && first < end && last >= end => Misfit::StartAt(first),

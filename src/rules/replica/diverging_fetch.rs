@@ -1,11 +1,13 @@
-//! The fetch offset of a diverged follower includes records that the leader does not have, so it proves no replication.
+//! A diverged follower has records below its fetch offset that the leader does not have. Its fetch offset therefore
+//! does not show which of the leader's records are replicated.
 
 use crate::era::Release;
 
 rule! {
     /// Whether a leader updates a follower's log end offset from a fetch to which it responds with a diverging epoch.
     DivergingFetch("diverging-fetch", Copying) {
-        /// The leader wrongly assumes that a diverged follower has every record below its fetch offset.
+        /// When a diverged follower fetches, the leader wrongly assumes that the follower has every record below the
+        /// fetch offset.
         CountsOffset("counts-offset", "before KAFKA-13141", [
             (Release::new(2, 7, 0), Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),

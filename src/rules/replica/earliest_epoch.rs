@@ -1,6 +1,7 @@
 //! A follower looks up the end offset of an epoch at its leader, and then in its own leader epoch cache. If the records
-//! of that epoch were deleted, the cache starts with a later epoch. Up to 2.0.0 the result is undefined. From 2.0.1 on
-//! (KAFKA-7415) it is the start offset of the first known epoch, since all earlier records have been removed.
+//! of that epoch were deleted, the cache starts with a later epoch. Up to 2.0.0 the lookup then returns an undefined
+//! offset. From 2.0.1 on (KAFKA-7415) it returns the start offset of the first known epoch, because all earlier records
+//! have been removed.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};

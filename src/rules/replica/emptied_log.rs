@@ -1,7 +1,8 @@
 //! A high watermark below the log start offset can stop a new leader from committing.
 //!
-//! In every release the next fetch response sets the high watermark. A 2.4.0 replica that is elected before that
-//! response looks up its old high watermark in the log whenever it tries to advance it, and throws an exception.
+//! In every release the next fetch response corrects the follower's high watermark. But a 2.4.0 replica may be elected
+//! before that response arrives. Whenever it then tries to advance its high watermark, it looks up the old value in the
+//! log, and throws an exception.
 //!
 //! Not modelled: the exception also fails the request in which it is thrown. In Trial, producers wait until they time
 //! out.

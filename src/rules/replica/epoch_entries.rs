@@ -1,5 +1,6 @@
-//! A leader epoch cache entry can be at the log end offset without any record, so a later entry must be able to replace
-//! it. KAFKA-7415 added that, and also changed the lookup of an epoch that is older than all entries.
+//! A leader epoch cache can have an entry at the log end offset for an epoch without records, so a later entry must be
+//! able to replace that entry. KAFKA-7415 added this replacement. It also changed the lookup of an epoch that is older
+//! than all entries.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};
@@ -8,8 +9,8 @@ use crate::log::leader_epochs::EpochEntry;
 rule! {
     /// What a replica's leader epoch cache does with a new entry that conflicts with its existing entries.
     EpochEntries("epoch-entries", Copying) {
-        /// The leader epoch cache ignores a new entry, unless its epoch is the highest and its offset is not below that
-        /// of the last entry.
+        /// The leader epoch cache accepts a new entry only if the entry has the highest epoch, and its offset is not
+        /// below the offset of the last entry.
         KeepsFirst("keeps-first", "KIP-101", [(Release::FIRST, Release::new(2, 0, 1))]),
         /// The leader epoch cache accepts a conflicting entry. It removes the entries with the same or a higher epoch,
         /// and those with the same or a higher offset.

@@ -10,13 +10,14 @@ rule! {
     FencedFollower("fenced-follower", Copying) {
         /// The follower stops fetching the partition after any FENCED_LEADER_EPOCH error.
         Stops("stops", "KIP-320", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// After FENCED_LEADER_EPOCH, the follower stops fetching only if its epoch is still that of the request.
-        /// Otherwise it retries.
+        /// After FENCED_LEADER_EPOCH, the follower stops fetching only if its leader epoch has not changed since it
+        /// sent the request. Otherwise the follower retries.
         StopsIfStillInThatEpoch("stops-if-still-in-that-epoch", "KAFKA-9750", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
-/// Returns whether a follower in epoch `current` stops fetching when its request from epoch `asked_in` is fenced.
+/// Returns whether a follower stops fetching when its request fails with FENCED_LEADER_EPOCH. `current` is the
+/// follower's leader epoch, and `asked_in` is the leader epoch in which it sent the request.
 pub fn stops(rule: FencedFollower, asked_in: LeaderEpoch, current: LeaderEpoch) -> bool {
     match rule {
         FencedFollower::Stops => true,

@@ -21,7 +21,7 @@ rule! {
     }
 }
 
-/// What a follower does after OFFSET_OUT_OF_RANGE, once it knows the leader's log end offset.
+/// What a follower does after OFFSET_OUT_OF_RANGE, once it has requested and received the leader's log end offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OutOfRange {
     /// Shut down the broker process.

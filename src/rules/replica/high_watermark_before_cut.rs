@@ -1,24 +1,24 @@
-//! A fetch response with a diverging epoch has no records, but has the leader's high watermark. A follower that adopts
-//! it before truncating briefly treats records as committed that the leader does not have, and consumers may read them
-//! from the follower.
+//! A fetch response with a diverging epoch has no records, but has the leader's high watermark. If the follower adopts
+//! this high watermark before it truncates, its diverged records briefly count as committed. Consumers may then read
+//! records from the follower that the leader does not have.
 
 use crate::era::Release;
 
 rule! {
     /// Whether a follower adopts the leader's high watermark from a fetch response that reports a diverging epoch.
     HighWatermarkBeforeCut("high-watermark-before-cut", Copying) {
-        /// The follower adopts the high watermark of a response with a diverging epoch, and truncates its log
-        /// afterwards.
+        /// If a fetch response has a diverging epoch, the follower first adopts the high watermark of that response,
+        /// and then truncates its log.
         Taken("taken", "before KAFKA-14704", [(Release::FIRST, Release::new(3, 4, 1))]),
-        /// The follower ignores the high watermark of a response with a diverging epoch, and adopts that of the next
-        /// response.
+        /// If a fetch response has a diverging epoch, the follower ignores the high watermark of that response. It
+        /// adopts the high watermark of the next response.
         Left("left", "KAFKA-14704", [(Release::new(3, 4, 1), Release::NEXT)]),
     }
 }
 
 impl HighWatermarkBeforeCut {
-    /// Returns whether the follower applies the leader's offsets from a response with a diverging epoch before it
-    /// truncates.
+    /// Returns whether a follower that gets a fetch response with a diverging epoch applies the leader's offsets from
+    /// that response before it truncates its log.
     pub fn takes(self) -> bool {
         match self {
             HighWatermarkBeforeCut::Taken => true,

@@ -9,8 +9,8 @@ use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// When a follower skips the become-follower transition, and its truncation, because the leader is the same broker
-    /// as before.
+    /// In which cases a follower skips the become-follower transition, including the truncation, because the leader is
+    /// the same broker as before.
     SameLeader("same-leader", Copying) {
         /// The follower skips the become-follower transition whenever the leader is the same broker as before.
         Skips("skips", "before KAFKA-7164", [(Release::FIRST, Release::new(2, 0, 1))]),

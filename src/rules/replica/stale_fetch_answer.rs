@@ -1,7 +1,7 @@
-//! A fetch response can be in flight while leadership moves away and back. If the follower's fetch offset is the same
-//! as before, the response looks valid. It may contain records that no replica has any more. From 2.8 on it may also
-//! report a divergence at an offset where all logs agree by then, so that a follower in the ISR truncates committed
-//! records.
+//! A fetch response can be in flight while leadership moves to another broker and back. If the follower's fetch offset
+//! is the same as before, the stale response looks valid. The response may contain records that no replica has any
+//! more. From 2.8 on it may also report a divergence that has been resolved in the meantime, so that a follower in the
+//! ISR truncates committed records.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;

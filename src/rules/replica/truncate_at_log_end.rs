@@ -1,8 +1,8 @@
 //! A follower can repeat the same truncation forever (KAFKA-10706).
 //!
-//! A leader that never appended has a leader epoch cache entry at its log end offset (rule `epoch-cache`). When it
-//! becomes a follower and truncates to that offset, no record is removed. Up to 2.6.0 the entry is not removed either,
-//! so the follower requests the same epoch again and gets the same response.
+//! A leader that never appended a record has a leader epoch cache entry at its log end offset (rule `epoch-cache`).
+//! When that broker becomes a follower and truncates to that offset, no record is removed. Up to 2.6.0 the entry is not
+//! removed either, so the follower requests the same epoch again and gets the same response.
 
 use crate::era::Release;
 
@@ -12,8 +12,8 @@ rule! {
         /// A truncation that removes no record leaves the leader epoch cache unchanged. The entry of an epoch without
         /// records stays, and the follower repeats the same request forever.
         KeepsEpochs("keeps-epochs", "before KAFKA-10706", [(Release::FIRST, Release::new(2, 6, 1))]),
-        /// A truncation that removes no record still removes the leader epoch cache entries at or beyond the log end
-        /// offset.
+        /// Even if a truncation removes no records, the follower removes the leader epoch cache entries that start at
+        /// or beyond the log end offset.
         TrimsEpochs("trims-epochs", "KAFKA-10706", [(Release::new(2, 6, 1), Release::NEXT)]),
     }
 }

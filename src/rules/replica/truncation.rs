@@ -5,9 +5,9 @@
 //!    offset of its newest epoch from the leader, or just fetches and lets the response report any divergence.
 //! 2. The leader responds ([`decide`]). The follower truncates, and may send another request for an older epoch.
 //!
-//! The table in the tests shows where each value fails. `to-high-watermark` truncates committed records, or keeps
-//! records that the new leader has overwritten (KIP-101). `to-epoch-end` trusts the end offset of an epoch that the
-//! leader never had (KIP-279).
+//! The table in the tests shows where each truncation method fails. `to-high-watermark` truncates committed records, or
+//! keeps records that the new leader has overwritten (KIP-101). `to-epoch-end` trusts the end offset of an epoch that
+//! the leader never had (KIP-279).
 //!
 //! A scenario can select a way of truncating that the protocol of its release does not support. The version functions
 //! at the end of this file then raise the request versions of both brokers as far as that needs.
@@ -30,8 +30,8 @@ rule! {
         /// The leader returns an end offset and the epoch that it belongs to. The follower truncates and repeats the
         /// request until it reaches an epoch that both replicas have.
         ToCommonEpoch("to-common-epoch", "KIP-279", [(Release::new(2, 0, 0), Release::new(2, 8, 0))]),
-        /// The follower truncates when a fetch response reports a diverging epoch. It needs no OffsetsForLeaderEpoch
-        /// request.
+        /// The follower truncates when a fetch response reports a diverging epoch. The follower needs no
+        /// OffsetsForLeaderEpoch request.
         OnFetch("on-fetch", "KIP-595", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
@@ -76,8 +76,9 @@ pub fn cuts_on_becoming_follower(rule: Truncation) -> bool {
     }
 }
 
-/// Returns the first step of a new follower whose newest epoch is `newest`. `questions`: the leader supports
-/// OffsetsForLeaderEpoch. `diverging`: the leader detects divergence in Fetch requests.
+/// Returns what a replica does first when it becomes a follower. `newest` is the newest leader epoch in its log.
+/// `questions` is whether the leader supports OffsetsForLeaderEpoch. `diverging` is whether the leader detects
+/// divergence in Fetch requests.
 pub fn begin(
     rule: Truncation,
     empty: EmptyEpochCache,
@@ -124,8 +125,8 @@ pub fn decide(
     }
 }
 
-/// Returns whether the follower fetches after this truncation. It needs no further OffsetsForLeaderEpoch request if the
-/// next fetch can detect the remaining divergence.
+/// Returns whether the follower starts to fetch after this truncation, instead of sending another OffsetsForLeaderEpoch
+/// request. No such request is needed if the next fetch can detect any remaining divergence.
 pub fn fetches_after_cut(rule: Truncation, cut: Cut, diverging: bool) -> bool {
     match (rule, cut) {
         (_, Cut::To(_)) => true,

@@ -7,7 +7,8 @@ use crate::era::Release;
 rule! {
     /// When a transaction coordinator in a KRaft cluster reloads a partition that it already leads.
     CoordinatorReload("coordinator-reload", Transactions) {
-        /// The transaction coordinator reloads its partition after every change to it, even if only the ISR changes.
+        /// The transaction coordinator reloads its `__transaction_state` partition after every change to the
+        /// partition's metadata, even if only the ISR changes.
         EveryChange("every-change", "KIP-631", [(Release::FIRST, Release::new(3, 8, 0))]),
         /// The transaction coordinator reloads its partition only when the leader epoch changes.
         NewEpoch("new-epoch", "KAFKA-15468", [(Release::new(3, 8, 0), Release::NEXT)]),

@@ -1,13 +1,14 @@
 //! The coordinator aborts a transaction itself when it times out, or when a new producer takes over the transactional
 //! id.
 //!
-//! With `transaction.version` 2 a producer may continue after a timeout: its own abort arrives late, with the epoch
-//! before the current one. If the coordinator has bumped the epoch twice, it treats the producer as a zombie.
+//! With `transaction.version` 2 a producer may continue after its transaction has timed out. The producer's own abort
+//! request arrives after the coordinator's abort, with the epoch before the current one. But if the
+//! coordinator has bumped the epoch twice, the coordinator treats the producer as a zombie.
 
 use crate::era::Release;
 
 rule! {
-    /// How often the transaction coordinator bumps the producer epoch when it aborts a transaction itself, with
+    /// How many times the transaction coordinator bumps the producer epoch when it aborts a transaction itself, with
     /// `transaction.version` 2.
     CoordinatorsAbort("coordinators-abort", Transactions) {
         /// The coordinator bumps the producer epoch once when it aborts a transaction, as with older transaction
@@ -33,7 +34,8 @@ impl CoordinatorsAbort {
         }
     }
 
-    /// Whether the coordinator keeps the raised epoch in memory although it could not write the abort to its log.
+    /// Returns whether the coordinator keeps the bumped producer epoch in memory even if it could not write the abort
+    /// to its log.
     pub(crate) fn raises_before_writing(self, transaction_version: i16) -> bool {
         self == CoordinatorsAbort::TwoEpochs || transaction_version < 2
     }

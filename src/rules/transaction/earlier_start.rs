@@ -7,10 +7,11 @@ use crate::time::Timestamp;
 rule! {
     /// What the transaction coordinator does if a transaction has an earlier start time than the previous one.
     EarlierStart("earlier-start", Transactions) {
-        /// The coordinator throws an exception after it has appended a transaction with an earlier start time. The
-        /// transition stays pending, and blocks the transactional id until the coordinator moves.
+        /// If a transaction has an earlier start time than the previous one, the coordinator appends it to the log and
+        /// then throws an exception. The state transition stays pending, and blocks the transactional id until another
+        /// broker becomes its coordinator.
         Blocks("blocks", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// The coordinator accepts a transaction whose start time is earlier than that of the previous one.
+        /// The coordinator accepts a transaction that has an earlier start time than the previous transaction.
         Accepted("accepted", "KAFKA-8803", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }

@@ -1,5 +1,5 @@
-//! The coordinator can confirm that a transaction is open, and the transaction's marker can still reach the partition
-//! leader before that confirmation.
+//! When a partition leader verifies a transaction, the coordinator may confirm that it is open. The transaction can end
+//! right afterwards, and its marker can reach the leader before the confirmation does.
 
 use crate::era::Release;
 use crate::error::KafkaError;

@@ -6,7 +6,8 @@ use crate::era::Release;
 rule! {
     /// What the transaction coordinator does with an expired transactional id if writing its tombstone fails.
     FailedExpiry("failed-expiry", Transactions) {
-        /// After a failed tombstone write, the transactional id stays blocked until the coordinator moves.
+        /// After a failed tombstone write, the transactional id stays blocked until another broker becomes its
+        /// coordinator.
         Blocked("blocked", "KIP-98", [(Release::FIRST, Release::new(2, 0, 1))]),
         /// After a failed tombstone write, producers can use the transactional id again.
         Free("free", "KAFKA-7519", [(Release::new(2, 0, 1), Release::NEXT)]),

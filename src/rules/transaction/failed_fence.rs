@@ -1,5 +1,5 @@
-//! When a new producer takes over a transactional id, the coordinator writes an abort of the open transaction with the
-//! next epoch. If that write fails, the next attempt starts over, which can exhaust the epochs.
+//! When a new producer takes over a transactional id, the coordinator bumps the producer epoch and writes an abort of
+//! the open transaction. If that write fails, the next attempt may bump the epoch again, which can exhaust the epochs.
 
 use crate::era::Release;
 

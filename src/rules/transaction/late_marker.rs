@@ -19,7 +19,8 @@ rule! {
 }
 
 impl LateMarker {
-    /// Returns the lowest version of WriteTxnMarkers that has the fields needed for this handling of late markers.
+    /// Returns the lowest WriteTxnMarkers version that has the fields that a leader needs to handle late transaction
+    /// markers in this way.
     pub fn needs_version(self) -> i16 {
         if self == LateMarker::Refused { 2 } else { 0 }
     }

@@ -4,13 +4,14 @@
 use crate::era::Release;
 
 rule! {
-    /// What the transaction coordinator does with a response to markers that it sent in an earlier coordinator epoch.
+    /// What the transaction coordinator does with a WriteTxnMarkers response if it sent the request in an earlier
+    /// coordinator epoch.
     MarkerAnswer("marker-answer", Transactions) {
-        /// On a stale marker response, the coordinator drops all pending markers of the transactional id, including the
-        /// new ones. The transaction never completes.
+        /// When a WriteTxnMarkers response belongs to an earlier coordinator epoch, the coordinator drops all pending
+        /// markers of the transactional id, including those of its current epoch. The transaction never completes.
         ForgetsTheNew("forgets-the-new", "KIP-98", [(Release::FIRST, Release::new(3, 8, 0))]),
-        /// On a stale marker response, the coordinator drops only the pending markers of that response's coordinator
-        /// epoch.
+        /// When a WriteTxnMarkers response belongs to an earlier coordinator epoch, the coordinator drops only the
+        /// pending markers of that epoch.
         ForgetsTheOld("forgets-the-old", "KAFKA-16352", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }

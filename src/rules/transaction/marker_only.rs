@@ -1,5 +1,5 @@
-//! Up to 2.3 a leader drops the state of a producer whose records were deleted. The marker of its transaction then
-//! restores the producer epoch, but no sequence number.
+//! Up to 2.3 a leader drops the state of a producer whose records were deleted. A later transaction marker for that
+//! producer restores the producer epoch, but no sequence number.
 
 use crate::era::Release;
 use crate::error::KafkaError;

@@ -1,5 +1,5 @@
-//! A consumer can be removed from its group, and its partitions reassigned, without its transactional producer
-//! noticing. That producer must not commit the offsets (KIP-447).
+//! A consumer can be removed from its group and lose its partitions, while the transactional producer of the same
+//! application does not notice. That producer must not commit the consumer's offsets (KIP-447).
 
 use crate::era::Release;
 

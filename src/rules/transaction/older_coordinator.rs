@@ -1,6 +1,7 @@
 //! During an upgrade from 3.5 or earlier, a transaction coordinator may not support verification yet.
 //!
-//! Not modelled: the verification request itself, on which the old coordinator closes the connection.
+//! An old coordinator closes the connection when it receives a verification request. The simulator does not model that
+//! request itself.
 
 use crate::era::Release;
 

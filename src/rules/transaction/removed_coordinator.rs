@@ -1,6 +1,7 @@
-//! A reassignment sends only StopReplica to a leader that it removes. A coordinator that keeps its transactional ids
-//! then serves producers from stale state. If it is elected again before it has been a follower, that state makes
-//! loading fail with an exception.
+//! When a reassignment removes the leader of a `__transaction_state` partition, that broker receives only StopReplica.
+//! If its transaction coordinator keeps the partition's transactional ids in memory, it serves producers from stale
+//! state. If the broker is elected again before it has been a follower, the stale state makes loading the partition
+//! fail with an exception.
 
 use crate::era::Release;
 

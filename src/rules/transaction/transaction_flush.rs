@@ -1,4 +1,5 @@
-//! Older producers start a flush at the end of a transaction and never finish it, which disables `linger.ms`.
+//! Older producers start a flush at the end of a transaction, and never mark the flush as finished. From then on they
+//! ignore `linger.ms`.
 
 use crate::era::Release;
 

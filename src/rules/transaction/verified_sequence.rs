@@ -1,15 +1,18 @@
-//! If a partition leader accepts a producer's second batch before the first, it must reject the first batch forever.
+//! If a partition leader accepts a producer's second batch before the first batch, it must then reject every retry of
+//! the first batch.
 
 use crate::era::Release;
 
 rule! {
-    /// Which first sequence number a partition leader accepts in a verified transaction of a producer that it does not
-    /// know.
+    /// Which first sequence number a partition leader accepts from a producer for which it has no state, after it has
+    /// verified the producer's transaction.
     VerifiedSequence("verified-sequence", Transactions) {
-        /// From an unknown producer, the leader accepts the lowest sequence number that it has tried to verify.
+        /// If the leader has no state for a producer, it accepts the lowest sequence number among the batches for which
+        /// it has started a transaction verification.
         LowestSeen("lowest-seen", "KAFKA-14920", [(Release::FIRST, Release::new(4, 1, 0))]),
-        /// From an unknown producer with `transaction.version` 2, the leader accepts only sequence 0. With older
-        /// versions it accepts the lowest sequence number that it has tried to verify.
+        /// If the leader has no state for a producer, it accepts only sequence 0 with `transaction.version` 2. With
+        /// older versions it accepts the lowest sequence number among the batches for which it has started a
+        /// transaction verification.
         Zero("zero", "KAFKA-18202", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
