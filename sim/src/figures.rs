@@ -123,8 +123,8 @@ impl Figures {
         }
     }
 
-    /// Returns the number of written records. Lost `acks=0` records are excluded, because they may never have been
-    /// appended.
+    /// Returns the number of records that count as written, minus the lost records that were sent with `acks=0`. Those
+    /// are excluded because they may never have been appended to a log.
     pub fn really_written(&self) -> u64 {
         self.written - self.lost_unconfirmed
     }
@@ -221,8 +221,8 @@ impl Figures {
         Some(format!("{read_once}{of} read{again}"))
     }
 
-    /// Returns a short phrase for each kind of client failure, such as failed `send()` calls or commits. Empty if there
-    /// is none. Lost records are not included, because the run's overall result (its verdict) reports them.
+    /// Returns a short phrase for each kind of client failure that occurred, such as failed `send()` calls or failed
+    /// commits. Lost records are not included, because they are reported as part of the run's overall result.
     pub fn damage(&self) -> Vec<String> {
         let mut damage = Vec::new();
         if self.failed() > 0 {
@@ -273,7 +273,8 @@ impl Figures {
         open.into_iter().chain(leaderless).collect()
     }
 
-    /// Summarizes in one line what the clients experienced: records written, failed, lost and read, and waiting times.
+    /// Returns a one-line summary of what the clients experienced: how many records were written, failed, were lost and
+    /// were read, and how long the clients waited.
     pub fn in_words(&self) -> String {
         let mut told = Vec::new();
         if self.wanted() > 0 {
@@ -366,11 +367,12 @@ impl Figures {
     }
 }
 
-/// The shortest wait, such as for the result of a `send()` call, that the summary of a run reports.
+/// The summary of a run mentions a wait, such as the wait for the result of a `send()` call, only if it lasts at least
+/// this long.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// The label of the number of records read. Comparison tables show that number even when it is zero, if there are
-/// consumers.
+/// The label for the number of records that consumers read. If the scenario has consumers, the tables that compare runs
+/// show this number even when it is zero.
 pub const RECORDS_READ: &str = "records read";
 
 const RECORDS_WRITTEN: &str = "records written";
@@ -390,8 +392,8 @@ fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
         1 => String::new(),
         many => format!(" and {} more", many - 1),
     };
-    // Comparison tables show an outage's longest uninterrupted duration, so report that first, and add the total
-    // duration if it is clearly larger.
+    // Report the longest uninterrupted outage first, because that is the number in the tables that compare runs. Add
+    // the total duration of all outages if it is clearly larger.
     let at_once = match *total >= *longest + LONG_WAIT {
         true => format!(" in one outage, {} ms in all outages", total.millis()),
         false => String::new(),
@@ -421,7 +423,8 @@ mod tests {
     use crate::scenario::run::{RunResult, run_measured};
     use crate::scenario::validate::ValidScenario;
 
-    /// Runs steps on three 3.9 brokers with one partition on all of them. The controller is not the partition leader.
+    /// Runs these scenario steps on a cluster of three Kafka 3.9 brokers. One partition is replicated on all three
+    /// brokers, and its leader is not the controller.
     fn run(clients: &str, minimum: u32, steps: &str) -> RunResult {
         let text = format!(
             r#"{{
@@ -441,7 +444,8 @@ mod tests {
         run_measured(&ready, &ready.eras[0], 0, false).expect("the run is not aborted")
     }
 
-    /// Returns steps in which the leader is killed before any follower has replicated the records of `produce`.
+    /// Returns scenario steps that run the step `produce`, and then kill the leader before any follower has replicated
+    /// the produced records.
     fn leader_dies_with(produce: &str) -> String {
         format!(
             r#"{{ "hold": {{ "api": "Fetch" }} }}, {{ "run_for": "1s" }}, {produce}, {{ "run_for": "1s" }},

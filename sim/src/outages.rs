@@ -75,11 +75,12 @@ struct Partition {
     /// The current or most recent leader. `epoch` is its leader epoch.
     leader: NodeId,
     epoch: LeaderEpoch,
-    /// Whether the most recent leader still considers itself the leader, provided that it is running.
+    /// Whether the partition's most recent leader still considers itself the leader. The value is meaningful only while
+    /// that broker is running.
     leads: bool,
     /// Whether the topic is being deleted, in which case no outage is counted.
     is_deleted: bool,
-    /// The leader's ISR. `minimum` is its `min.insync.replicas`.
+    /// The leader's ISR. The next field, `minimum`, is the leader's `min.insync.replicas`.
     isr: Vec<NodeId>,
     minimum: usize,
     highest_minimum: usize,
@@ -280,7 +281,7 @@ impl Outages {
                 continue;
             }
             for partition in partitions.values_mut() {
-                // A broker that starts leads no partition until the controller assigns it one.
+                // A broker that has just started leads no partition until the controller makes it a leader.
                 partition.leads &= partition.leader != *node;
                 partition.look(context);
             }
@@ -429,7 +430,8 @@ mod tests {
         assert_eq!(seconds(&result), [(0, 4), (0, 4), (0, 0)]);
     }
 
-    /// Recomputes from scratch whether a running broker leads the partition in the newest leader epoch seen so far.
+    /// Recomputes from scratch whether the partition has a leader: a running broker that leads it in the newest leader
+    /// epoch seen so far.
     fn has_leader(world: &World, partition: TopicPartition, newest: &mut LeaderEpoch) -> bool {
         let leaders = world.nodes.brokers().filter_map(|(node, broker)| {
             let view = broker.replica(partition).filter(|view| view.role == Role::Leader)?;

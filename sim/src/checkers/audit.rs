@@ -61,13 +61,13 @@ pub struct Records {
     written_out: OnceLock<Vec<Audited>>,
 }
 
-/// What the end-of-run audit found out about a produced record: its error name, its batch, its copies and its final
-/// state.
+/// What the end-of-run audit found out about a produced record: the error with which its `send()` call failed (if any),
+/// the batch that contains it, the nodes that have a copy, and its final state.
 #[derive(PartialEq, Debug)]
 struct AuditResult {
     name: Arc<str>,
-    /// Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if `send()` did
-    /// not fail.
+    /// The name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release. Empty
+    /// if `send()` did not fail.
     error: &'static str,
     /// The batch that contains the record, found by searching the logs, if the producer received no offset.
     found: Option<BatchInfo>,
@@ -102,7 +102,8 @@ impl<'a> IntoIterator for &'a Records {
 /// Records that an application was scheduled to send but never sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NeverSent {
-    /// The name of the record. `None` for the unnamed records of a workload.
+    /// The name of the record, which is the short value that the scenario gave it. `None` for records that a workload
+    /// generates, which have no names.
     pub name: Option<String>,
     /// The number of records.
     pub records: u64,
@@ -162,12 +163,13 @@ impl Audited {
 pub struct Told {
     outcome: Outcome,
     acks: Acks,
-    /// Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if `send()` did
-    /// not fail.
+    /// The name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release. Empty
+    /// if `send()` did not fail.
     error: &'static str,
 }
 
-/// Returns the name, in the producer's release, of the error with which a `send()` failed. Empty if it did not fail.
+/// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
+/// Empty if `send()` did not fail.
 fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
     match send.outcome {
         Outcome::Open | Outcome::Acked(..) => "",
@@ -182,8 +184,8 @@ impl Told {
         &self.outcome
     }
 
-    /// Returns Kafka's name of the error with which `send()` failed, as the producer's release names it. Empty if
-    /// `send()` did not fail.
+    /// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
+    /// Empty if `send()` did not fail.
     pub fn error(&self) -> &'static str {
         self.error
     }
@@ -270,8 +272,8 @@ impl Audit {
             let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
             copies.clear();
             if let (Some(ghost), Some(last)) = (ghost, send.last_batch().or(found)) {
-                // Records were sent roughly in log order and the replicas' logs are nearly equal, so the search for a
-                // batch starts at the index where the previous batch was found.
+                // Start looking for this batch at the log index where the previous batch was found. That is fast,
+                // because records were sent roughly in log order and the replicas' logs are nearly equal.
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(ghost, last, nodes, place, &mut disks));
             }
@@ -285,8 +287,8 @@ impl Audit {
                             .get_or_insert_with(send.partition, || count_unmatched_records(ghost, ledger));
                         fate_of_unmatched_send(send, unmatched)
                     }
-                    // With `acks=0` the producer never receives an offset. Only in that case is a batch that was found
-                    // by searching the logs for the record's name accepted as the record's batch.
+                    // `found` is a batch that was found by searching the logs for the record's value. Use it only with
+                    // `acks=0`, where the producer never receives an offset.
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let fate = fate(ghost, send, send.last_batch().or(found), nodes, &copies);
@@ -326,7 +328,8 @@ impl Audit {
         Audit { records, lost, never_sent: Vec::new(), written }
     }
 
-    /// Returns the name of the first named record in the batch at this offset, if the batch is transactional.
+    /// If the batch at this offset is transactional, returns the name of its first record that has a name. A record's
+    /// name is the short value that the scenario gave it.
     pub(crate) fn in_transaction_at(&self, partition: TopicPartition, offset: Offset) -> Option<String> {
         let covers =
             |batch: &RecordBatch| (batch.header.base_offset..batch.header.next_offset()).contains(&offset);
@@ -386,7 +389,8 @@ impl Disks<'_> {
             log.iter().filter_map(named).collect()
         });
         match decided.get(&batch.base_offset) {
-            // The broker treated the record's batch as a duplicate of a delayed batch, and did not append it.
+            // A different record is at this record's offset. The broker took this record's batch for a duplicate of a
+            // delayed batch, and did not append it.
             Some((_, names)) if send.is_named() && !names.contains(&send.record) => {
                 Fate::Lost { declared: None, how: "a different record is at this record's offset".to_owned() }
             }
@@ -399,7 +403,8 @@ impl Disks<'_> {
 
     /// Searches the replicas' logs for a record whose producer received no offset. Prefers the current leader's batch.
     fn find(&mut self, ghost: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
-        // Records without a name cannot be identified in a log, so the audit only counts them.
+        // The audit finds a record in a log by its name (the short value that the scenario gave it). Records without a
+        // name are therefore only counted.
         if send.batch.is_some() || !send.is_named() {
             return None;
         }
@@ -431,7 +436,8 @@ fn names_in(batch: &RecordBatch) -> Vec<RecordName> {
     records.map(|record| RecordName::of(record.value.as_deref())).filter(RecordName::is_named).collect()
 }
 
-/// Returns the nodes that have a copy of a batch. `place` is a hint for the batch's index in a log, and is updated.
+/// Returns the nodes that have a copy of a batch. `place` is the log index at which the batch is expected. The function
+/// updates `place` for the next call.
 fn holders<'a>(
     ghost: &'a CommittedLog,
     batch: BatchInfo,
@@ -461,9 +467,10 @@ fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> boo
     ghost.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
 }
 
-/// Counts the records in a partition's log that cannot be matched with any `send()` call. The current leader's log is
-/// used, and the returned flag is then true. Without a leader, the highest count of any replica is returned. The count
-/// is 0 if leaders append batches unchanged, because every `acks=0` batch is then identified by its CRC.
+/// Counts the records in a partition's log that cannot be matched with any `send()` call. If the partition has a
+/// leader, returns the count for the leader's log and `true`. Otherwise returns the highest count of any replica and
+/// `false`. The count is 0 if leaders append batches without rewriting them, because every `acks=0` batch can then be
+/// identified by its CRC.
 fn count_unmatched_records(ghost: &CommittedLog, ledger: &Ledger) -> (u64, bool) {
     if ledger.keeps_bytes(ghost.partition) {
         return (0, false);
@@ -478,8 +485,9 @@ fn count_unmatched_records(ghost: &CommittedLog, ledger: &Ledger) -> (u64, bool)
     }
 }
 
-/// Returns the final state of an `acks=0` record that no leader is known to have appended. `unmatched` is the number of
-/// records in the log that could be such records, but cannot be identified because the leader rewrote their bytes.
+/// Returns the final state of a record that was sent with `acks=0` and was not matched with any batch in a log. Such a
+/// record may still be in the log, if the leader rewrote its bytes so that it cannot be identified. `unmatched` is the
+/// number of unidentified records in the log.
 fn fate_of_unmatched_send(send: &Send, (unmatched, are_kept): &mut (u64, bool)) -> Fate {
     if !send.is_named()
         && let Some(left) = unmatched.checked_sub(send.count as u64)
@@ -507,7 +515,8 @@ fn fate(
     if ghost.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node)) {
         return Fate::TopicDeleted;
     }
-    // A deleted record's bytes may still be on disk. If a crash has undone the deletion, the record counts as kept.
+    // A record counts as deleted if it is below the log start offset, even if its bytes are still on disk. If a crash
+    // has undone the deletion, the record counts as kept.
     let start = leader.map_or(ghost.deleted, |leader| leader.start.min(ghost.ordered));
     if start > batch.last_offset {
         return Fate::Deleted(start);
@@ -541,8 +550,8 @@ fn fate(
             .rev()
             .find(|(old, _)| old.batch == batch)
             .and_then(|(_, declared)| *declared)
-            // A lost batch is added to `CommittedLog::lost` only when a replica that lacks it is elected leader. Before
-            // that, check directly whether the settings allow its loss.
+            // A lost batch is added to `CommittedLog::lost` only when a replica that lacks the batch is elected leader.
+            // If the batch is not in that list yet, check directly whether the settings allow its loss.
             .or_else(|| ghost.excuse(&batch))
             .map(|d| d.name()),
     };

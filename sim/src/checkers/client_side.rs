@@ -55,8 +55,8 @@ impl Kind {
         }
     }
 
-    /// Returns the checked properties that correspond to this anomaly, and the explanation to print if the anomaly
-    /// occurs although none of them is violated.
+    /// Returns the checked properties that correspond to this anomaly, and an explanation. The explanation is printed
+    /// if the anomaly occurs although none of those properties is violated.
     fn properties_and_reason(self) -> (&'static [&'static str], &'static str) {
         match self {
             Kind::LostWrite => (
@@ -101,7 +101,7 @@ pub struct Anomaly {
     pub kind: Kind,
     /// The names or offsets of the affected records.
     pub about: Vec<String>,
-    /// The number of affected records (entries of `about`) for which data loss caused the anomaly.
+    /// How many of the affected records (the entries of `about`) show this anomaly because of a data loss.
     pub by_loss: usize,
 }
 
@@ -169,8 +169,9 @@ impl ClientSide {
         }
     }
 
-    /// Checks a result that a consumer received, such as a poll, for anomalies such as skipped or repeated records.
-    /// `differs` is an offset at which an earlier read returned a different record.
+    /// Checks something that a consumer returned to its application (`Delivery`), such as polled records, for anomalies
+    /// such as skipped or repeated records. `differs` is an offset at which an earlier read returned a different
+    /// record.
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, differs: Option<Offset>) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {

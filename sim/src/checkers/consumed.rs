@@ -32,14 +32,16 @@ pub struct Consumed {
 }
 
 impl Consumed {
-    /// Returns the number of distinct records read, and how many of them one group or consumer received more than once.
+    /// Returns the number of distinct records that were read, and how many of them were delivered more than once to the
+    /// same group or consumer.
     pub fn distinct(&self) -> (u64, u64) {
         self.read
             .values()
             .fold(self.of_deleted, |(once, again), read| (once + read.once.count, again + read.again.count))
     }
 
-    /// Moves a deleted partition's counts to `of_deleted`, because a new topic with its name reuses offsets and epochs.
+    /// Moves the counts of a deleted partition to `of_deleted`. They must be kept apart, because a new topic with the
+    /// same name uses the same offsets and epochs again.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let (once, again) = &mut self.of_deleted;
         Arc::make_mut(&mut self.read).retain(|(of, _), read| {
@@ -50,8 +52,8 @@ impl Consumed {
         });
     }
 
-    /// Counts the records that a consumer received from a deleted topic separately from those of the new topic with the
-    /// same name.
+    /// Counts records that a consumer received from a deleted topic. They are counted separately from the records of a
+    /// new topic with the same name.
     pub(super) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let of_current_topics = std::mem::take(&mut self.read);
         self.on_delivery(node, delivery, nodes);
@@ -109,8 +111,8 @@ impl Consumed {
     }
 }
 
-/// A consumer group, or a consumer without a group. Records that are read twice are counted separately for each of
-/// these.
+/// A consumer group, or a consumer without a group. A record counts as read twice only if the same `Reader` received it
+/// twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reader {
     Group(Arc<str>),
@@ -156,8 +158,8 @@ impl Spans {
         inside.map(|(from, to)| ((*from).max(start), (*to).min(end))).collect()
     }
 
-    /// Adds the range `start..end`, which has `records` records. Records that are already covered are not counted
-    /// again.
+    /// Adds the offset range `start..end`, which contains `records` records. Records in ranges that were added earlier
+    /// are not counted again.
     fn add(&mut self, start: Offset, end: Offset, records: u64) {
         let known: u64 = self.common(start, end).iter().map(|(from, to)| (*to - *from) as u64).sum();
         self.count += records.saturating_sub(known);

@@ -18,18 +18,19 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
-/// The partitions that were deleted in the last simulation event, and the responses from deleted topics that clients
-/// received in that event.
+/// The partitions that were deleted in the last simulation event. Also lists the responses that clients received in
+/// that event and that came from a deleted topic.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Deletions {
     /// The partitions that were deleted in the event.
     pub partitions: Vec<TopicPartition>,
-    /// The indexes of the results that clients received in this event (`Delivery`) that came from a deleted topic.
+    /// For each response that a client received from a deleted topic in this event, its index in the event's list of
+    /// `Delivery` values.
     pub deliveries: Vec<usize>,
 }
 
 impl Checks {
-    /// Makes every checker forget the partitions that were deleted in this event.
+    /// Makes every checker discard its state for the partitions that were deleted in this event.
     pub(super) fn forget_deleted_topics(&mut self, nodes: &Nodes) {
         self.deletions = Deletions::default();
         let version = nodes.control_plane().partition_states_version();
@@ -48,7 +49,8 @@ impl Checks {
         }
     }
 
-    /// Handles a result that a client received (`Delivery`) if it comes from a deleted topic. Returns whether it does.
+    /// Handles something that a client returned to its application (`Delivery`), but only if it came from a deleted
+    /// topic. Returns whether it came from a deleted topic.
     pub(super) fn take_if_of_deleted_topic(
         &mut self,
         (node, delivery): (NodeId, &Delivery),
@@ -84,8 +86,8 @@ impl Checks {
     }
 }
 
-/// Returns whether a group runs a consume-transform-produce application (`transform`) whose output topic is deleted and
-/// not created again. Such an application blocks in `send()`.
+/// Returns whether a group runs a consume-transform-produce application (`transform`) whose output topic was deleted
+/// and has not been created again. Such an application blocks in `send()`.
 pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &Context<'_>) -> bool {
     let transactions = &context.ledger.transactions;
     let is_deleted = |to: Topic| history.is_being_deleted(to, context.nodes);
@@ -97,7 +99,8 @@ pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &
         })
 }
 
-/// Returns the partition that a client's result (such as a poll or an acknowledgement) refers to, if any.
+/// Returns the partition that a `Delivery` refers to, if any. A `Delivery` is something that a client returns to its
+/// application, such as polled records or an acknowledgement.
 #[inline]
 pub(super) fn partition_of(delivery: &Delivery) -> Option<TopicPartition> {
     match delivery {

@@ -46,7 +46,8 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
     }
 }
 
-/// Returns why a partition is unavailable, if its topic is being deleted or it has no replica that may be elected.
+/// If a partition is unavailable because its topic is being deleted or because none of its replicas may be elected,
+/// returns that reason.
 pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
     if ghost.deletion == Deletion::Begun {

@@ -1,9 +1,9 @@
 //! The record of what producers sent ([`Ledger`]): every `send()` call, the result that the application received, and
 //! the batch in the log.
 //!
-//! A run has one `Ledger`. Checkers, scenario conditions, the printed story of the run and metrics all look up sent
-//! records in it, so it is maintained even when no property is checked. In that case it holds only what the
-//! applications know.
+//! A run has one `Ledger`. The checkers, the scenario's conditions, the printed account of the run and the metrics all
+//! look up sent records in the `Ledger`, so it is maintained even when no property is checked. In that case it holds
+//! only what the applications know.
 //!
 //! A `send()` call is matched with a batch when the producer receives the offset: it is the batch at that offset in the
 //! responding broker's log. In message formats before v2, where each record is a separate log entry, the call is also
@@ -46,8 +46,9 @@ pub enum Outcome {
     Failed(Time, ClientError, bool),
 }
 
-/// A record, or several records, that an application has passed to its producer. A run may have very many of these
-/// values, so the fields that they have in common are in a shared [`Order`], reached by `Deref`.
+/// A record, or several records, that an application has passed to its producer. A run may have very many `Send`
+/// values. To save memory, the fields that many of them have in common are in a shared [`Order`], which is reached by
+/// `Deref`.
 #[derive(Clone, Debug)]
 pub struct Send {
     /// The id by which the application refers to this `send()` call.
@@ -58,8 +59,8 @@ pub struct Send {
     pub at: Time,
     /// The result that the producer returned to the application: an acknowledgement, an error, or none yet.
     pub outcome: Outcome,
-    /// The batch in the log that contains the records (their first entry in message formats before v2), once that is
-    /// known.
+    /// The batch in the log that contains the records, or `None` while that batch is unknown. In message formats before
+    /// v2, this is the log entry of the first record.
     pub batch: Option<BatchInfo>,
     #[expect(clippy::box_collection, reason = "nearly always `None`, which then takes only one word")]
     rest: Option<Box<Vec<BatchInfo>>>,
@@ -79,15 +80,15 @@ pub struct Order {
     pub record: RecordName,
     /// The number of records.
     pub count: usize,
-    /// The number of `send()` calls for these records: one, or one for each record if the simulated producer has merged
-    /// several calls into one entry.
+    /// The number of `send()` calls that these records stand for. It is normally one. If the simulated producer has
+    /// merged several calls into one entry, it equals the number of records.
     sends: usize,
     /// The producer's `acks` setting.
     pub acks: Acks,
 }
 
-/// How many recent `send()` calls are searched for one with the same parameters (`Order`), so that a new call can share
-/// them and save memory. That is about one call for each producer.
+/// To save memory, a new `send()` call shares its parameters (`Order`) with a recent call that has the same parameters.
+/// This is the number of recent calls that are searched, which is about one call for each producer.
 const LOOKBACK: usize = 8;
 
 impl Deref for Send {
@@ -109,14 +110,14 @@ impl Send {
         self.order.sends as u64
     }
 
-    /// In message formats before v2 each record is a separate log entry. Returns the entries of all sent records but
-    /// the first.
+    /// Returns the log entries of all sent records except the first record. There are such entries only in message
+    /// formats before v2, where each record is a separate log entry.
     pub fn rest(&self) -> &[BatchInfo] {
         self.rest.as_deref().map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the batch that contains the sent records. In message formats before v2, where each record is a separate
-    /// log entry, returns the last entry: a log that has that entry has all the records.
+    /// Returns the batch that contains the sent records. In message formats before v2 each record is a separate log
+    /// entry, and the last entry is returned, because a log that has the last entry has all the records.
     #[inline]
     pub fn last_batch(&self) -> Option<BatchInfo> {
         self.rest().last().copied().or(self.batch)
@@ -132,7 +133,8 @@ impl Send {
         if self.is_named() { self.name().to_string() } else { format!("#{offset}") }
     }
 
-    /// Returns whether the first sent record has a name.
+    /// Returns whether the first record of the `send()` call has a name, which is a short value that the scenario gave
+    /// it.
     pub fn is_named(&self) -> bool {
         self.record.is_named()
     }
@@ -170,10 +172,10 @@ pub struct Ledger {
     sends: SharedList<Send>,
     /// The `send()` calls that have neither been acknowledged nor failed yet.
     open: Arc<BTreeSet<SendId>>,
-    /// For each partition, the longest time that a completed `send()` call took to be acknowledged or fail. A call that
-    /// failed before its partition was chosen counts for the topic.
+    /// For each partition, the longest time that a completed `send()` call waited for its acknowledgement or error. If
+    /// a call failed before the producer chose a partition, its wait is stored under the topic.
     longest: Arc<BTreeMap<TopicPartition, Micros>>,
-    /// The number of `send()` calls, by topic and by the name of their first record.
+    /// For each topic and record name, the number of `send()` calls to that topic whose first record has that name.
     alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
@@ -181,13 +183,14 @@ pub struct Ledger {
     under_way: BTreeSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches unchanged, so that the batches can be found by CRC.
     keeps_bytes: BTreeSet<TopicPartition>,
-    /// The acknowledged `send()` calls of each partition, by the offset and CRC of their batch.
+    /// For each partition, a map from the offset and CRC of a batch to the acknowledged `send()` call that produced the
+    /// batch.
     by_batch: PartitionMap<SharedList<(Offset, u32, SendId)>>,
     producers: Arc<BTreeMap<NodeId, ProducerTerms>>,
     /// The transactions of the run, and the `send()` calls that belong to each.
     pub transactions: Transactions,
-    /// Whether the scenario enables the property `exactly-once-append` explicitly, so that it is checked for every
-    /// producer.
+    /// Whether the scenario explicitly enables the property `exactly-once-append`. If so, the property is checked for
+    /// every producer, not only for idempotent ones.
     pub(super) once_for_all: bool,
 }
 
@@ -228,7 +231,8 @@ impl Ledger {
         self.enter(producer, handed, 1, at);
     }
 
-    /// Records `count` `send()` calls of one record each, which the simulated producer has merged, as a single entry.
+    /// Stores a single entry for `count` calls of `send()` that the simulated producer has merged. Each of the calls
+    /// has one record.
     pub(crate) fn on_taken(
         &mut self,
         producer: NodeId,
@@ -284,8 +288,9 @@ impl Ledger {
                     let ghost = history.get(*partition)?;
                     let seen = ghost.replica_of(*broker)?;
                     let there = holding(&seen.batches, offset).copied();
-                    // For an idempotent producer, a leader also acknowledges a batch that the previous leader appended.
-                    // If several `send()` calls share a batch, the batch is mapped to the first of them.
+                    // If an idempotent producer retries a batch that the previous leader appended, the new leader
+                    // acknowledges that existing batch. If several `send()` calls share a batch, the batch is mapped to
+                    // the first call.
                     let shares =
                         |other: &Send| self.get(*send).is_some_and(|own| own.producer == other.producer);
                     let is_free = |batch: &BatchInfo| {
@@ -297,9 +302,10 @@ impl Ledger {
                     if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
                         return Some(batch);
                     }
-                    // The batch at the acknowledged offset may not contain this record, for two reasons. The response
-                    // may have been delayed while the broker became a follower and truncated the record. Or the broker
-                    // rejected a retry as a duplicate of a record that it had already truncated.
+                    // The batch at the acknowledged offset may not contain this record, for two reasons. First, the
+                    // response may have been delayed while the broker became a follower and truncated the record.
+                    // Second, the broker may have treated a retry as a duplicate of a record that the broker had
+                    // already truncated.
                     let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
                     let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch))
@@ -344,8 +350,8 @@ impl Ledger {
 
     /// Records that a producer has reported a `send()` call as complete without an offset, as it does with `acks=0`.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
-        // In some releases a broker acknowledges a duplicate batch without an offset (the release-dependent rule
-        // `forgotten-batch`), so a missing offset does not imply `acks=0`.
+        // A missing offset does not imply `acks=0`. In some releases a broker also acknowledges a duplicate batch
+        // without an offset (the `Era` rule `forgotten-batch`).
         if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
             return;
         }
@@ -359,7 +365,8 @@ impl Ledger {
         self.unanswered.waits(partition)
     }
 
-    /// Matches the batches that a leader has appended with the `send()` calls with `acks=0` that have no batch yet.
+    /// Finds the `send()` calls that produced the batches that a leader has just appended. Only calls with `acks=0`
+    /// that have no known batch yet are considered.
     pub(super) fn on_append<'a>(
         &mut self,
         partition: TopicPartition,
@@ -369,7 +376,8 @@ impl Ledger {
             for (index, send) in self.unanswered.appended(partition, batch.crc).into_iter().enumerate() {
                 let Some(entry) = self.get_mut(send) else { continue };
                 match entry.batch {
-                    // The record may have been in flight while an earlier topic with this name was deleted.
+                    // Clear `is_deleted`. The flag may have been set because an earlier topic with this name was
+                    // deleted while the record was in flight.
                     None => (entry.batch, entry.is_deleted) = (Some(*batch), false),
                     Some(_) => entry.rest.get_or_insert_default().push(*batch),
                 }
@@ -387,7 +395,7 @@ impl Ledger {
         let key = (batch.base_offset, batch.crc);
         let place = known.partition_point(|(offset, crc, _)| (*offset, *crc) < key);
         match known.get(place) {
-            // If several `send()` calls share a batch, the batch stays mapped to the first.
+            // If several `send()` calls share a batch, keep the existing entry, which maps the batch to the first call.
             Some((offset, crc, _)) if (*offset, *crc) == key => {}
             _ => known.insert(place, (key.0, key.1, send)),
         }
@@ -404,7 +412,7 @@ impl Ledger {
         self.under_way.iter().filter_map(|send| self.get(*send)).map(|send| send.count as u64).sum()
     }
 
-    /// Returns whether a leader of this partition has appended any `acks=0` batch unchanged.
+    /// Returns whether a leader of this partition has appended any `acks=0` batch without rewriting its bytes.
     pub(super) fn keeps_bytes(&self, partition: TopicPartition) -> bool {
         self.keeps_bytes.contains(&partition)
     }
@@ -438,8 +446,8 @@ impl Ledger {
         history: &History,
     ) -> Vec<BatchInfo> {
         let Some(entry) = self.get(send).filter(|entry| entry.count > 1) else { return Vec::new() };
-        // If the first batch has several records, no further log entries need to be matched: it holds all records that
-        // were sent together, or as many of them as fit.
+        // If the first batch has several records, there are no further log entries to find. Such a batch already holds
+        // all records that were sent together, or as many of them as fit.
         if first.last_offset > first.base_offset || first.epoch != LeaderEpoch::NONE {
             return Vec::new();
         }
@@ -477,7 +485,8 @@ impl Ledger {
     }
 
     fn index(&self, send: SendId) -> Option<usize> {
-        // `SendId`s are consecutive, so unless some are missing from the list, the id gives the index in the list.
+        // `SendId`s are consecutive, so the index of a call in the list can be computed from its id, unless some ids
+        // are missing from the list.
         let is_it = |index: &usize| self.sends.get(*index).is_some_and(|entry| entry.id == send);
         let near = send.0.checked_sub(self.sends.get(0)?.id.0)? as usize;
         if let Some(index) = Some(near).filter(is_it) {
@@ -623,7 +632,8 @@ pub fn acks_name(acks: Acks) -> &'static str {
     }
 }
 
-/// Returns a record value as a name, or its size if it cannot be a name.
+/// Returns the value of a record if the value can serve as the record's name in reports. Otherwise returns the size of
+/// the value.
 pub fn name_of(value: &[u8]) -> Arc<str> {
     RecordName::of(Some(value)).text()
 }

@@ -63,8 +63,8 @@ pub enum PropertyKind {
     Liveness,
 }
 
-/// The description of a property that the simulator checks: its name, its claim, its exceptions and the releases that
-/// have it.
+/// The description of a property that the simulator checks: its name, what it guarantees, the exceptions to it, and the
+/// Kafka releases to which it applies.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct PropertyInfo {
     /// The property's index in [`PROPERTIES`].
@@ -170,8 +170,8 @@ pub struct Finding {
     pub partition: TopicPartition,
     /// The affected offset.
     pub offset: Offset,
-    /// The lines of the violation's report: what was guaranteed and when, what happened, and which release-dependent
-    /// rule caused it.
+    /// The lines of the violation's report. They say what was guaranteed and when, what happened, and which
+    /// release-dependent Kafka behaviour (`Era` rule) caused the violation.
     pub report: Vec<String>,
 }
 
@@ -214,8 +214,8 @@ impl Context<'_> {
         self.force[info.number]
     }
 
-    /// Reports a violation, if the property is checked in this run. The text of the report is built only then, and this
-    /// function is not inlined, to keep the code that runs on every change small.
+    /// Reports a violation, if the property is checked in this run. To keep the code that runs on every change small,
+    /// this function is not inlined, and the text of the report is built only when a violation is reported.
     #[cold]
     #[inline(never)]
     fn find(
@@ -310,9 +310,9 @@ impl Default for Checks {
 }
 
 impl Checks {
-    /// Creates the checkers for a cluster. `in_force` names additional properties to check: protocol invariants in
-    /// releases before the one that introduced them, and guarantees that the client's settings would waive. By default
-    /// a protocol invariant is checked if every broker's release has it.
+    /// Creates the checkers for a cluster. By default a protocol invariant is checked only if the Kafka release of
+    /// every broker has that invariant. `in_force` names additional properties to check. These can be invariants that
+    /// the brokers' releases do not have yet, or guarantees that the client's settings would otherwise waive.
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
         let eras: Vec<&Era> =
             spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| &node.era).collect();
@@ -602,7 +602,8 @@ impl Checks {
         }
     }
 
-    /// Frees memory that only the per-event checks need, before the end-of-run audit of all records allocates its own.
+    /// Frees the memory that only the per-event checks need. Called before the end-of-run audit of all records, which
+    /// needs memory of its own.
     pub(crate) fn run_is_over(&mut self) {
         if self.full.is_none() {
             self.history.forget_links();
@@ -649,9 +650,9 @@ fn check_change(
     recheck_isr_members(lost_before, ghost, context);
 }
 
-/// Checks again that the ISR members have all committed records. That is needed after committed records were lost. It
-/// is also needed after a replica that had lost data has caught up, because missing records on other replicas may then
-/// count as violations.
+/// Checks again that the ISR members have all committed records. The check is repeated after committed records were
+/// lost. It is also repeated after a replica has recovered from a data loss, because that loss may have been what
+/// excused the missing records on other replicas.
 fn recheck_isr_members(lost_before: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {

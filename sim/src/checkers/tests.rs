@@ -67,8 +67,8 @@ fn partition() -> TopicPartition {
 }
 
 impl Small {
-    /// Creates brokers with these logs. Broker 1 leads in `epoch`, all are in the ISR, and every high watermark is
-    /// `at`.
+    /// Creates brokers with these logs. Broker 1 is the leader in leader epoch `epoch`, all brokers are in the ISR, and
+    /// every high watermark is at offset `at`.
     fn new(logs: [&str; 3], epoch: i32, at: i64) -> Small {
         let slot = |name: &str| NodeSlot {
             name: name.into(),
@@ -285,7 +285,8 @@ fn leader_and_candidate_completeness() {
         small.change(1, |change| change.role_changed = true),
         ["candidate-completeness", "leader-completeness"]
     );
-    // The lost record is reported only once, because the checkers then take the leader's log as the committed log.
+    // The loss is reported only once. After reporting it, the checkers replace their list of committed records with the
+    // leader's log.
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 
     // A replica outside the ISR cannot be elected, and a leader of an older epoch is not the current leader, so either
@@ -305,7 +306,8 @@ fn log_matching_and_prefix_per_epoch() {
     // Both high watermarks are above offset 1, where one replica has record b and the other has record c.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     assert!(small.change(1, |change| change.cut = true).contains(&"log-matching"));
-    // If two logs differ at an offset that is below only one of the high watermarks, no consumer can read both records.
+    // It is not a violation if two logs differ at an offset that is below only one of their high watermarks, because no
+    // consumer can read both records.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     small.ghost().replicas[1].high_watermark = Offset(1);
     small.ghost().replicas[0].isr.clear();
@@ -337,8 +339,8 @@ fn log_matching_and_prefix_per_epoch() {
     let mut small = Small::new(["a0 b0 d2", "a0 c1 d2", "a0"], 2, 0);
     assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
     assert_eq!(small.change(2, |change| change.kept = 0), ["prefix-per-epoch"]);
-    // An offset may be reused after a power loss that the settings do not protect against, even if the machine has
-    // since recovered.
+    // Reusing an offset is allowed if `min.insync.replicas` machines lost the first record in a power loss, even if
+    // those machines have since recovered.
     for (minimum, machines, expected) in [(1, 1, vec![]), (2, 1, vec!["prefix-per-epoch"]), (2, 2, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().min_insync_replicas = minimum;
@@ -353,7 +355,8 @@ fn log_matching_and_prefix_per_epoch() {
         assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
         assert_eq!(small.change(2, |change| change.kept = 0), expected, "{minimum} {machines}");
     }
-    // An offset may also be reused by a deleted replica that a delayed request made leader of the same epoch again.
+    // Reusing an offset within one epoch is also allowed if the leader's replica was deleted, and a delayed request
+    // then made that broker the leader of the same epoch again.
     for (deleted_in, expected) in [(-1, vec!["prefix-per-epoch"]), (3, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().has_left.push((NodeId(1), LeaderEpoch(deleted_in)));
@@ -374,8 +377,8 @@ fn weak_isr() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), [""; 0]);
-    // The log of a replica that a reassignment removes is not compared with the leader's, even if the leader does not
-    // know of the removal yet. The log of a replica that stays assigned is compared.
+    // If a reassignment removes a replica, that replica's log is not compared with the leader's log, even if the leader
+    // does not know of the removal yet. If the replica stays assigned, the logs are compared.
     for (leaving, assigned, expected) in [
         (vec![3], vec![1, 2, 3], vec![]),
         (vec![], vec![1, 2], vec![]),
@@ -389,8 +392,8 @@ fn weak_isr() {
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected);
     }
-    // A replica was deleted and created again. Its log is not compared with that of a leader elected before the
-    // deletion, only with the logs of later leaders.
+    // A replica was deleted and created again. The replica's log is compared only with the logs of leaders that were
+    // elected after the deletion.
     for (epoch, expected) in [(0, vec![]), (-1, vec!["weak-isr"])] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
         small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
@@ -452,8 +455,8 @@ fn acked_durable() {
     assert_eq!(small.deliver(4, &acked(0, 0)), [""; 0]);
     assert_eq!(small.deliver(4, &acked(1, 1)), ["acked-durable"]);
 
-    // A late acknowledgement from a leader that has since truncated the record is allowed only after an unclean
-    // election.
+    // A leader acknowledges a record, and truncates it before the delayed acknowledgement reaches the producer. That is
+    // a violation unless there was an unclean election.
     for (unclean, expected) in [(Some(LeaderEpoch(1)), vec![]), (None, vec!["acked-durable"])] {
         let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0");
         small.send(1, "b");
@@ -491,7 +494,8 @@ fn properties_of_reads() {
     assert_eq!(small.deliver(5, &polled(0, "a0 b0", 1)), ["read-below-high-watermark"]);
     assert_eq!(small.deliver(5, &polled(1, "a0 c1", 2)), ["offset-unique"]);
 
-    // Two records may be acknowledged at one offset only if the second response is late and its record was truncated.
+    // Two different records may be acknowledged with the same offset in only one case: the second acknowledgement was
+    // delayed, and its record was truncated in the meantime.
     for cut in [false, true] {
         let mut small = Small::new(["a0 c0", "a0 c0", "a0 c0"], 0, 2).commit("a0 c0");
         small.send(1, "c");
@@ -603,7 +607,8 @@ fn exactly_once_append() {
 
 #[test]
 fn logs_are_compared_as_if_batch_by_batch() {
-    // Test the log comparison against a naive pairwise one, on logs with gaps, truncations and replaced batches.
+    // Tests the log comparison against a naive implementation that compares every pair of batches. The logs have gaps,
+    // truncations and replaced batches.
     let batch = |number: i64, crc: u32| BatchInfo {
         base_offset: Offset(number * 2),
         last_offset: Offset(number * 2 + 1),

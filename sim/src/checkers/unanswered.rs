@@ -1,4 +1,5 @@
-//! Matches `send()` calls with `acks=0` with batches in the log. Their producers receive no response, and so no offset.
+//! Finds the batch in the log for each `send()` call with `acks=0`. The offset cannot be used for that, because the
+//! producer receives no response.
 //!
 //! 1. When the producer writes a request to its connection, the CRC of each batch is recorded. A leader keeps the CRC.
 //! 2. The producer immediately reports the calls as complete. They belong to the batches that it has just sent.
@@ -6,8 +7,8 @@
 //!    matched are lost.
 //!
 //! A leader rewrites the bytes if the topic uses `LogAppendTime`, or if producer and broker use different message
-//! formats. Such calls are never matched although their records are in the log. The end-of-run audit then counts as
-//! many of them as written as the log has records without a known sender.
+//! formats. Such calls are never matched although their records are in the log. The end-of-run audit then counts the
+//! log's records that have no known sender, and treats that many of the unmatched records as written.
 
 use kafka::command::SendId;
 use kafka::ids::TopicPartition;
@@ -23,8 +24,9 @@ pub(super) struct Unanswered {
     /// The `send()` calls in each pending batch, by partition and CRC. The same bytes may have been sent more than
     /// once.
     left: Arc<PartitionMap<BTreeMap<u32, Vec<Vec<SendId>>>>>,
-    /// For each partition of the last produce request: the CRCs of its batches (log entries before message format v2),
-    /// and how many of them are already matched with a `send()` call.
+    /// For each partition in the last produce request: the CRCs of the batches, and how many of these batches are
+    /// already matched with a `send()` call. Before message format v2, the CRCs are those of the individual log
+    /// entries.
     latest: Vec<(TopicPartition, Vec<u32>, usize)>,
 }
 
@@ -41,7 +43,8 @@ impl Unanswered {
     /// the number of records that were sent together.
     pub fn is_done(&mut self, send: SendId, partition: TopicPartition, records: usize) {
         let Some((_, crcs, taken)) = self.latest.iter_mut().find(|(of, ..)| *of == partition) else { return };
-        // Several `send()` calls share a batch. Before message format v2, each record is a separate log entry.
+        // If the request has a single batch, all `send()` calls share it. Otherwise the message format is older than
+        // v2, and each record is a separate log entry.
         let (from, to) = match crcs.len() {
             1 => (0, 1),
             many => (*taken, (*taken + records).min(many)),
@@ -57,8 +60,8 @@ impl Unanswered {
         *taken += if crcs.len() == 1 { 1 } else { records };
     }
 
-    /// Removes and returns the `send()` calls of a produce request that is still in flight when the run ends. Among
-    /// batches with the same bytes, takes the one that was sent last.
+    /// Handles a produce request that is still in flight when the run ends: removes its `send()` calls from the pending
+    /// calls, and returns them. If several pending batches have the same bytes, uses the batch that was sent last.
     pub fn take_under_way(&mut self, request: &ProduceRequest) -> Vec<SendId> {
         let mut taken = Vec::new();
         for (partition, set) in &request.partitions {

@@ -111,8 +111,8 @@ pub fn of_controllers() -> Vec<&'static str> {
     [quorum::OF_CONTROLLERS, quorum::OF_MEMBERS].concat()
 }
 
-/// A metric value in thousandths. `None` means that there was nothing to measure, and prints as `NaN` (or -1, see
-/// [`Value::in_words`]).
+/// A metric value in thousandths. `None` means that there was nothing to measure, and is printed as `NaN` (or as -1,
+/// see [`Value::in_words`]).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Value(pub Option<u64>);
 
@@ -268,7 +268,7 @@ pub struct Story {
     pub read: u64,
     /// The number of records that producers retried.
     pub retried: u64,
-    /// The number of batches that producers sent, including retries, and the number of records in them.
+    /// The number of batches that producers sent, including retries, and the number of records in those batches.
     pub batches: (u64, u64),
     /// The total size of the sent batches in bytes, after any compression.
     pub bytes: u64,
@@ -305,7 +305,7 @@ impl Metrics {
         self.story.began = at;
     }
 
-    /// Updates a node's metrics with an event that the simulation reports, such as a request, a response or a process
+    /// Updates a node's metrics for one event that the simulation reports, such as a request, a response or a process
     /// start.
     pub fn take(&mut self, at: Time, node: NodeId, fact: &Fact<'_>, ledger: &Ledger) {
         let Some(sensors) = self.nodes.get_mut(usize::from(node.0)) else { return };

@@ -202,7 +202,8 @@ mod tests {
             ("controller", "FencedBrokerCount", 1, 1),
             ("controller", "ActiveBrokerCount", 2, 2),
             ("controller", "OfflinePartitionsCount", 1, 1),
-            // The new controller started an election after its fetch timed out, and won with one other vote.
+            // The new active controller started an election after its fetch timed out, and won with its own vote and
+            // one other.
             ("controller", "election-latency-avg", 0, 3_000),
             ("controller", "current-epoch", 2, 20),
         ];

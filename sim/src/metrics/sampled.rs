@@ -100,8 +100,8 @@ mod tests {
         assert_eq!((sampled.rate(at(5)), sampled.average(at(5)), sampled.largest(at(5))), (0, None, None));
         sampled.record(60, at(10));
         assert_eq!(sampled.rate(at(10)), 2000, "60 in 30 s");
-        // As in Kafka's `Rate.windowSize`, one window is added to the elapsed 10 s, because no whole window has passed
-        // yet.
+        // Only 10 s have elapsed, which is less than a whole window. As in Kafka's `Rate.windowSize`, the length of one
+        // window is then added to the elapsed time.
         assert_eq!(sampled.rate(at(20)), 1500, "60 recorded in 40 s is a rate of 1.5 per second");
         assert_eq!(sampled.rate(at(50)), 1500, "60 in the 40 s that have passed");
     }

@@ -34,8 +34,8 @@ pub trait ControlPlane {
     fn is_moving(&self) -> bool;
     /// Returns a number that increases with every change to any partition's leader, ISR or assignment.
     fn partition_states_version(&self) -> u64;
-    /// Returns the partitions that may have changed since `partition_states_version` was `version`, or `None` if
-    /// unknown.
+    /// Returns the partitions that may have changed since the time when `partition_states_version` returned `version`.
+    /// Returns `None` if those partitions are not known.
     fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>>;
     /// Returns a number that increases with every change to a replica assignment.
     fn assignments_version(&self) -> u64;
@@ -102,8 +102,8 @@ impl ControlPlane for ZooKeeper {
     }
 }
 
-/// A copy of the committed KRaft metadata, as far as any controller has seen it committed. The simulator keeps this
-/// copy even when all controllers are down.
+/// A copy of the KRaft metadata, up to the highest offset that any controller knows to be committed. The simulator
+/// keeps this copy even when all controllers are down.
 #[derive(Clone, Default, Debug)]
 pub struct Agreed {
     committed_to: Offset,
@@ -117,7 +117,8 @@ pub struct Agreed {
     states_version: u64,
     assignments_version: u64,
     unfenced_version: u64,
-    /// The partitions whose state changed in the latest metadata update that changed any partition, in order.
+    /// The partitions whose state changed most recently, in order. They come from the last metadata update that changed
+    /// any partition.
     last_changed: Vec<TopicPartition>,
     /// The KRaft controller whose metadata was read last: its node and incarnation number.
     source: Option<(NodeId, u32)>,
@@ -164,8 +165,8 @@ impl Agreed {
         self.unfenced_version
     }
 
-    /// Updates this copy of the metadata from a KRaft controller's committed metadata. `source` identifies the
-    /// controller's process.
+    /// Updates the simulator's copy of the KRaft metadata from the metadata that a controller has committed. `source`
+    /// identifies the controller's process.
     pub(super) fn read(
         &mut self,
         source: (NodeId, u32),

@@ -104,8 +104,7 @@ pub enum MessageEvent {
     Lost,
 }
 
-/// What changed in one simulated event. The checkers of the correctness properties receive it together with the cluster
-/// state.
+/// What changed in one simulated event. The property checkers receive this value together with the cluster state.
 #[derive(Clone, Copy)]
 pub struct Observed<'a> {
     /// The id of the event.
@@ -133,7 +132,8 @@ pub struct Observed<'a> {
 pub enum Handed {
     /// Records were given to a producer to send.
     Records {
-        /// The id with which the application matches the producer's result to this group of records.
+        /// The id of the `send()` call. The producer reports the acknowledgement or the error for these records with
+        /// the same id.
         send: SendId,
         /// The target partition.
         partition: TopicPartition,

@@ -228,7 +228,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Injects a fault (a rule) that holds, delays or drops the matching messages that are sent afterwards.
+    /// Injects a network fault that holds, delays or drops the matching messages that are sent from now on.
     pub fn add_message_rule(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = self.fault(Code::AddRule, NodeId::ZOOKEEPER, &rule_numbers(&matches, fate));
         let rule = self.kernel.network.rules.add(matches, fate);
@@ -236,7 +236,8 @@ impl World {
         rule
     }
 
-    /// Removes a rule that holds, delays or drops messages, and sends the messages that it held.
+    /// Removes an injected fault that holds, delays or drops messages, and sends the messages that the fault was
+    /// holding.
     pub fn remove_message_rule(&mut self, rule: MessageRuleId) {
         let id = self.fault(Code::RemoveRule, NodeId::ZOOKEEPER, &[u64::from(rule.0)]);
         let now = self.nodes.now;

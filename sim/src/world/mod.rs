@@ -53,7 +53,7 @@ pub struct World {
     pub nodes: Nodes,
     /// The checkers of the correctness properties.
     pub checks: Checks,
-    /// Records the events from which a readable account of the run (its story) is printed.
+    /// The event recorder. A readable account of the run (called its story) is printed from the recorded events.
     pub recorder: Recorder,
     /// The metrics of clients and brokers, if enabled.
     pub metrics: Metrics,
@@ -167,14 +167,14 @@ impl World {
         self.kernel.machines[usize::from(node.0)].pristine = Arc::clone(&slot.process);
     }
 
-    /// Orders simultaneous events at random from now on, so that random testing covers both orders. Messages on one
-    /// connection are never reordered.
+    /// From now on, processes events that have the same time in random order, so that randomized tests cover every
+    /// order. Messages on one connection are never reordered.
     pub fn draw_ties(&mut self) {
         self.kernel.scheduler.draw_ties();
     }
 
-    /// Uses a different seed for all further random values, so that a clone of the simulation continues differently
-    /// from the original.
+    /// Switches to a different seed for all further random values. A clone of the simulation that calls this continues
+    /// differently from the original.
     pub fn reseed(&mut self, seed: u64) {
         self.kernel.scheduler.reseed(seed);
     }
@@ -194,12 +194,13 @@ impl World {
         self.kernel.events
     }
 
-    /// Returns a number that increases whenever a part of the cluster state that `looks_at` selects changes. Callers
-    /// need not evaluate a condition again while the number is constant.
+    /// Returns a version number for the parts of the cluster state that `looks_at` selects. The number increases
+    /// whenever one of those parts changes. While it stays the same, callers need not evaluate a condition on that
+    /// state again.
     #[inline]
     pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
-        // Add only the KRaft metadata changes to the kernel's count of state changes. That count already includes every
-        // write to ZooKeeper.
+        // The simulation kernel's count of state changes already includes every write to ZooKeeper. Only the changes to
+        // the KRaft metadata have to be added.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
@@ -221,8 +222,8 @@ impl World {
         Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
     }
 
-    /// Returns whether the event recorder or the metrics are enabled. If neither is, the kernel need not report
-    /// messages and commands to them.
+    /// Returns whether event recording or metrics are enabled. If neither is enabled, the simulation kernel need not
+    /// report messages and commands.
     #[inline]
     pub(crate) fn is_watched(&self) -> bool {
         self.recorder.is_on() || self.metrics.is_on()

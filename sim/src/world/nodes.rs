@@ -65,7 +65,8 @@ impl Process {
 }
 
 /// The role of a process in the cluster, such as active controller. The leader and follower roles of its replicas are
-/// not included. When the role changes, a scenario's wait conditions are evaluated again.
+/// not included. When the role of a process changes, the simulator again evaluates the condition that the scenario is
+/// waiting for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ProcessRole {
     /// The process is the ZooKeeper server. Holds the zxid of its latest transaction.
@@ -178,8 +179,8 @@ impl Nodes {
     /// Returns a broker's replica of a partition, unless its log has the id of a deleted topic.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
-        // Skip the slow topic id lookup for a leader or follower replica in a ZooKeeper cluster. Its topic cannot have
-        // been deleted, because deletion stops the replicas first.
+        // In a ZooKeeper cluster, skip the slow lookup of the topic id if the replica is a leader or a follower. The
+        // topic of such a replica cannot have been deleted, because a deletion stops the replicas first.
         let may_be_deleted = !self.has_zookeeper() || view.role == Role::Idle;
         let id = view.log.topic_id().filter(|_| may_be_deleted);
         id.is_none_or(|id| Some(id) == self.control_plane().topic_id(partition.topic)).then_some(view)

@@ -18,8 +18,8 @@ use kafka::phases::Periodic;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The event code that is added to the run hash when the timers of periodic tasks are shifted at random. The lower
-/// codes belong to the kinds of fault.
+/// The event code that is added to the run hash when the timers of periodic tasks are shifted at random. All lower
+/// codes identify kinds of injected fault.
 const CODE: u32 = 16;
 
 impl World {

@@ -44,8 +44,8 @@ type Broken = BTreeSet<(&'static str, Offset)>;
 pub struct Full {
     comparisons: u64,
     before: BTreeMap<(TopicPartition, NodeId), Before>,
-    /// The leader that appended in each epoch. Keyed by topic id too, because in KRaft mode a new topic can reuse a
-    /// name before the old replicas are gone.
+    /// The leader that appended in each leader epoch. The key includes the topic id, because in KRaft mode a new topic
+    /// can be created while replicas of a deleted topic with the same name still exist.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
     /// The partitions in which the settings allowed data loss (such as by an unclean election) after the last event.
     excused: BTreeSet<TopicPartition>,
@@ -72,7 +72,7 @@ struct Before {
 
 impl Full {
     /// Checks the changed partitions from scratch, and panics if the incremental checkers reported different
-    /// violations. `fresh` has the violations that they reported in this event.
+    /// violations. `fresh` lists the violations that the incremental checkers reported in this event.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -117,8 +117,8 @@ impl Full {
         }
     }
 
-    /// Checks all results that clients received from scratch, and panics if the incremental checkers reported different
-    /// violations.
+    /// Recomputes the client-side violations from scratch, from everything that clients returned to their applications.
+    /// Panics if the incremental checkers reported different violations.
     pub(in crate::checkers) fn finish(&self, checks: &Checks) {
         self.told.compare(checks, &self.ever_excused);
     }
@@ -153,8 +153,8 @@ impl Full {
             let is_shown = match finding.property {
                 name if looser.contains(&name) => broken.iter().any(|(property, _)| *property == name),
                 name if STATES.contains(&name) => broken.contains(&(name, finding.offset)),
-                // Once a lost batch is reported, it is removed from the checkers' list of committed batches, so the
-                // from-scratch check cannot find that violation again.
+                // The from-scratch check cannot confirm a report of a lost batch. Once the loss is reported, the batch
+                // is removed from the checkers' list of committed batches.
                 name if name == candidate_completeness::INFO.name => {
                     broken.contains(&(name, finding.offset)) || lost(finding.offset)
                 }
@@ -220,7 +220,8 @@ impl Full {
     }
 }
 
-/// The properties for which the from-scratch check must find every reported violation at exactly the same offset.
+/// The properties that are compared strictly: whenever an incremental checker reports a violation of one of them, the
+/// from-scratch check must find that violation at exactly the same offset.
 const STATES: [&str; 6] = [
     bounds::INFO.name,
     quorum_superset::INFO.name,
@@ -272,7 +273,8 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
         }
         let Some(view) = broker.and_then(|broker| nodes.replica(broker, partition)) else { continue };
         let Some(seen) = seen else {
-            // In KRaft mode a topic is gone before its replicas are, so this replica must belong to the deleted topic.
+            // In KRaft mode a topic is removed from the metadata before its replicas are deleted. So a replica that the
+            // checkers do not know must belong to a deleted topic.
             assert!(
                 ghost.is_made_anew,
                 "{partition} on {name} exists, but was never reported to the checkers"
@@ -332,8 +334,9 @@ fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut
             broken.insert((candidate_completeness::INFO.name, missing.base_offset));
         }
         if ghost.current_leader() == Some(index) {
-            // The leader must have every batch of the committed log: a batch that it lacked has already been removed
-            // from that log, and reported unless the settings allowed its loss.
+            // The leader must have every batch in the checkers' list of committed batches. If the leader lacked a
+            // batch, the checkers have already removed the batch from that list, and have reported the loss unless the
+            // settings allowed it.
             let missing = lacks(ghost, seen).next();
             assert_eq!(missing, None, "{}: the leader lacks a batch of the committed log", ghost.partition);
             passed_is_committed(ghost, seen);
@@ -371,7 +374,8 @@ fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     }
 }
 
-/// Returns whether the current leader lacks a committed batch at this offset, and the settings did not allow that loss.
+/// Returns whether the current leader lacks a committed batch at this offset although the settings did not allow the
+/// batch to be lost.
 fn leader_lost(ghost: &CommittedLog, offset: Offset) -> bool {
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
@@ -413,8 +417,9 @@ fn overlapping<'a>(
     })
 }
 
-/// Returns the first offset at which two logs have the same leader epoch but different preceding batches. Ignores
-/// offsets that were reused after a data loss that the settings allow, and preceding batches that were deleted.
+/// Returns the first offset at which two logs have the same leader epoch but different preceding batches. Two kinds of
+/// difference are ignored: an offset that was reused after a data loss that the settings allow, and a preceding batch
+/// that an operator deleted.
 fn first_other_prefix(left: &Seen, right: &Seen, ghost: &CommittedLog) -> Option<Offset> {
     let mut there = 0;
     for here in 0..left.batches.len() {

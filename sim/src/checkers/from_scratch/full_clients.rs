@@ -1,8 +1,9 @@
-//! For tests: checks the client-side properties from scratch, from all results that clients received.
+//! For tests: checks the client-side properties from scratch, using everything that clients returned to their
+//! applications.
 //!
-//! The violations that the incremental checkers reported during the run must equal those found here at the end. In a
-//! partition where the settings allowed a data loss, the checkers may have excused a violation based on what they knew
-//! then, so they may find fewer violations, but not more.
+//! At the end of the run, the violations that this module finds must equal those that the incremental checkers
+//! reported. The exception is a partition in which the settings allowed a data loss. There the incremental checkers may
+//! have excused a violation based on what they knew at the time, so they may report fewer violations, but not more.
 
 use super::history::{CommittedLog, Seen};
 use super::ledger::{Outcome, Send};
@@ -21,11 +22,12 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A consumer's position, the base offset and CRC of the last batch that it read, and whether any leader has lacked
-/// that batch after the consumer read it.
+/// The state of one consumer in one partition: its position, the base offset and CRC of the last batch that it read,
+/// and whether any leader has lacked that batch since it was read.
 type ReaderState = (Offset, (Offset, u32), bool);
 
-/// All results that clients have received, and the violations found in them.
+/// Everything that clients have returned to their applications (`Delivery`), and the violations that the from-scratch
+/// check found in it.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct ClientResults {
     deliveries: Vec<(NodeId, Delivery)>,
@@ -33,14 +35,14 @@ pub(in crate::checkers) struct ClientResults {
     given: BTreeMap<(NodeId, TopicPartition), ReadHistory>,
     /// The offsets at which a consumer skipped a committed record.
     gaps: BTreeSet<(TopicPartition, Offset)>,
-    /// The offsets at which a consumer read a record whose `send()` had failed with an error that guarantees that
-    /// nothing was written.
+    /// The offsets at which a consumer read a record that should not exist: the record's `send()` call had failed with
+    /// an error that guarantees that nothing was written.
     refused: BTreeSet<(TopicPartition, Offset)>,
     /// The offsets at which a `read_committed` consumer read a record that was not committed.
     uncommitted: BTreeSet<(TopicPartition, Offset)>,
     /// The position and last batch of every consumer that has received records.
     positions: BTreeMap<(NodeId, TopicPartition), ReaderState>,
-    /// The offsets at which consumers started to read although every replica's log start offset was lower.
+    /// The offsets at which a consumer started to read too late: above the log start offset of every replica.
     late_starts: BTreeSet<(TopicPartition, Offset)>,
     /// The consumer positions that were reset although they were valid on every leader.
     unjustified_resets: BTreeSet<(TopicPartition, Offset)>,
@@ -53,7 +55,8 @@ struct ReadHistory {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
-    /// The half-open offset ranges that the consumer's position moved over without `poll` returning records.
+    /// The offset ranges (end exclusive) that the consumer's position moved past although `poll` returned no records
+    /// from them.
     passed: Vec<(Offset, Offset)>,
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -150,8 +153,8 @@ impl ClientResults {
         self.positions.retain(|(by, _), _| *by != node);
     }
 
-    /// Records a consumer's initial position as wrong if it is above every replica's log start offset, and is not the
-    /// last end offset that the consumer received.
+    /// Checks a consumer's initial position. The position is recorded as wrong if it is above every replica's log start
+    /// offset, unless it equals the last end offset that the consumer received.
     fn begins(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
         let told = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
@@ -184,8 +187,8 @@ impl ClientResults {
         }
     }
 
-    /// For each consumer, checks whether every current or former leader has the last batch that the consumer read.
-    /// Called after every simulation event.
+    /// For each consumer, takes the last batch that the consumer read, and checks whether every current or former
+    /// leader has that batch. Called after every simulation event.
     pub(in crate::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
             let Some(ghost) = checks.history.get(*partition) else { continue };
@@ -226,7 +229,8 @@ impl ClientResults {
                 .iter()
                 .any(|batch| batch.header.base_offset <= offset && offset <= batch.header.last_offset())
         };
-        // The position may have moved over markers and aborted records after the last returned batch.
+        // The consumer's position may be past the last batch that `poll` returned, because the consumer skips
+        // transaction markers and aborted records.
         let end = batches.last().map_or(*from, |batch| batch.header.next_offset()).min(*position);
         given.passed.push((end.max(*from), *position));
         let holes = (from.0..end.0).map(Offset).find(|offset| !covered(*offset));
@@ -288,8 +292,8 @@ impl ClientResults {
         }
     }
 
-    /// Records the polled batches that contain a record whose `send()` had failed with an error that guarantees that
-    /// nothing was written.
+    /// Stores the polled batches that contain a record that should not exist. Such a record's `send()` call failed with
+    /// an error that guarantees that nothing was written.
     fn find_refused(&mut self, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
         let failed = self.deliveries.iter().filter_map(|(_, delivery)| match delivery {
@@ -345,8 +349,8 @@ impl ClientResults {
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
             agree(start_is_told::INFO.name, of_this(&self.late_starts), true);
             agree(reset_for_cause::INFO.name, of_this(&self.unjustified_resets), true);
-            // The from-scratch check ignores records without a name. Only the incremental checker identifies those, by
-            // their batch.
+            // The from-scratch check identifies a record by its name (a short value that the scenario gave it), so it
+            // ignores records without a name. Only the incremental checker can identify such records, by their batch.
             let told =
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
             assert!(
@@ -354,8 +358,8 @@ impl ClientResults {
                 "the incremental checker and the from-scratch check disagree about {} in {partition}",
                 committed_read::INFO.name
             );
-            // At the end of the run the `definite-error` checker may report more records: those that are in a log but
-            // were never read.
+            // The `definite-error` checker may report more violations than this from-scratch check finds. At the end of
+            // the run it also reports failed records that are in a log but were never read.
             let told =
                 |offset: &Offset| checks.found.contains(&(definite_error::INFO.name, partition, *offset));
             assert!(
@@ -372,8 +376,8 @@ impl ClientResults {
             let all_stand = lossless && ghost.replicas.iter().any(holds_all);
             let again = self.out_of_order(partition, checks);
             let found = agree(producer_order::INFO.name, again.clone(), false);
-            // The `producer-order` checker compares only consecutive records, so it need not report every reordered
-            // record.
+            // The `producer-order` checker compares each record only with its neighbours. It may therefore report fewer
+            // reordered records than the from-scratch check finds.
             assert!(
                 !all_stand || found == again.is_empty(),
                 "the incremental checker and the from-scratch check disagree about producer-order in \
@@ -423,8 +427,8 @@ impl ClientResults {
         broken
     }
 
-    /// Returns the offset of every record that is out of send order relative to a record of the same producer that was
-    /// acknowledged earlier.
+    /// Returns the offsets of the reordered records. A record is reordered if it and a previously acknowledged record
+    /// of the same producer are in the log in a different order than they were sent.
     fn out_of_order(&self, of: TopicPartition, checks: &Checks) -> BTreeSet<Offset> {
         let mut acked = Vec::new();
         let mut broken = BTreeSet::new();
@@ -447,7 +451,8 @@ impl ClientResults {
     }
 }
 
-/// Returns the offsets at which a batch was read that overlaps a different batch that was read earlier.
+/// Returns the offsets at which consumers read conflicting batches: a batch whose offsets overlap those of a different
+/// batch that was read earlier.
 fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
     let mut seen: BTreeMap<Offset, (Offset, u32)> = BTreeMap::new();
     let mut broken = BTreeSet::new();
@@ -468,8 +473,8 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
     broken
 }
 
-/// Returns the offsets of the committed batches that were read and then lost, although the settings did not allow the
-/// loss.
+/// Returns the offsets of the committed batches that a consumer read and that were later lost, although the settings
+/// did not allow the loss.
 fn read_and_lost(reads: &Reads, ghost: &CommittedLog) -> BTreeSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
@@ -498,8 +503,8 @@ fn is_in_any_log(ghost: &CommittedLog, batch: BatchInfo) -> bool {
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
 
-/// Panics if a batch acknowledged with `acks=all` is in no log, the settings did not allow its loss, and no checker
-/// reported it.
+/// Panics if the checkers missed a lost write: a batch that was acknowledged with `acks=all` is in no log, although the
+/// settings did not allow its loss, and no checker reported that.
 fn acked_and_gone(ghost: &CommittedLog, checks: &Checks) {
     for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };

@@ -36,11 +36,12 @@ struct ReplicaCopy {
     batches: Vec<BatchInfo>,
     maximal_isr: Vec<BrokerId>,
     lost_power: bool,
-    /// The times at which the replica's log grew while it led this epoch, each with the new log end offset.
+    /// The times at which the replica's log grew while the replica was the leader in this epoch, each with the new log
+    /// end offset.
     grown: Vec<(Time, Offset)>,
 }
 
-/// A set of violations: the property name, and the partition and offset where those are meaningful.
+/// A set of violations. Each has the name of the property, and also a partition and an offset if the property has them.
 type Broken = BTreeSet<(&'static str, Option<TopicPartition>, Option<Offset>)>;
 
 impl Mechanisms {
@@ -50,8 +51,8 @@ impl Mechanisms {
         self.out.retain(|(of, _), _| *of != partition);
     }
 
-    /// Checks the replicas' transitions from scratch, and panics if the incremental checkers reported different
-    /// violations. `fresh` has the violations that they reported in this event.
+    /// Checks the state changes of the replicas from scratch, and panics if the incremental checkers reported different
+    /// violations. `fresh` lists the violations that the incremental checkers reported in this event.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -70,7 +71,7 @@ impl Mechanisms {
             let Some(broker) = nodes.broker(node) else { continue };
             match nodes.replica(broker, partition) {
                 Some(view) => self.replica((partition, node), &view, checks, nodes, &mut broken),
-                // The replica belongs to a deleted topic whose name a new topic has taken.
+                // The replica belongs to a deleted topic, and a new topic has been created with the same name.
                 None if broker.replica(partition).is_some() => {
                     self.held.remove(&(partition, node));
                 }

@@ -24,7 +24,7 @@ pub(in crate::checkers) struct Quorum {
 
 impl Quorum {
     /// Checks all controllers from scratch, and panics if the incremental checkers reported different violations.
-    /// `fresh` has the violations that they reported in this event.
+    /// `fresh` lists the violations that the incremental checkers reported in this event.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         if nodes.has_zookeeper() {
             return;
@@ -84,7 +84,8 @@ impl Quorum {
         self.committed.extend(held.into_iter().filter(|(offset, _)| *offset < high_watermark));
     }
 
-    /// Returns the fenced ISR members, according to the controller that has read the most committed metadata.
+    /// Returns the fenced brokers that are in an ISR. Uses the metadata of the controller that has read furthest in the
+    /// committed metadata log.
     fn fenced_members(&self, nodes: &Nodes) -> BTreeSet<(TopicPartition, BrokerId)> {
         let known = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
         let Some(newest) = known.map(|(controller, _)| controller).max_by_key(|it| it.committed_to()) else {

@@ -23,7 +23,7 @@ impl States {
     }
 
     /// Checks all partition states from scratch, and panics if the incremental checkers reported different violations.
-    /// `fresh` has the violations that they reported in this event.
+    /// `fresh` lists the violations that the incremental checkers reported in this event.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         let agreed = nodes.control_plane();
         let mut broken = BTreeSet::new();
@@ -58,7 +58,7 @@ impl States {
             let found = fresh.iter().filter(|finding| finding.property == property);
             let found: BTreeSet<_> = found.map(|finding| (property, finding.partition)).collect();
             let again: BTreeSet<_> = broken.iter().copied().filter(|(name, _)| *name == property).collect();
-            // A lasting violation of `isr-subset` is reported only when it starts.
+            // A violation of `isr-subset` that lasts for several events is reported only in the first of them.
             let agree = if property == SUBSET { found.is_subset(&again) } else { found == again };
             assert!(
                 agree,
@@ -73,7 +73,8 @@ const ONE: &str = one_active_controller::INFO.name;
 const ELIGIBLE: &str = eligible_isr::INFO.name;
 const SUBSET: &str = isr_subset::INFO.name;
 
-/// Returns whether the ISR contains an unassigned broker or lacks the leader. Updates `added` from the assignment.
+/// Returns whether the ISR contains an unassigned broker or lacks the leader. Also updates `added`, the list of
+/// replicas that a reassignment is adding.
 fn violates_isr_subset(
     partition: TopicPartition,
     state: &PartitionState,

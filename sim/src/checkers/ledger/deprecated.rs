@@ -8,8 +8,8 @@ use kafka::ids::NodeId;
 /// The longest value that can be the name of a record, in bytes.
 const LONGEST_NAME: usize = 24;
 
-/// The value of the first record of a `send()` call: all of it if it is short enough to be a record name, or else its
-/// size.
+/// The value of the first record of a `send()` call. A short value is stored whole, and serves as the record's name in
+/// reports. For a longer value only the size is stored.
 #[deprecated(since = "0.1.1", note = "use `trial::record_name::RecordName`")]
 #[derive(Clone, Debug)]
 pub enum FirstValue {
@@ -22,7 +22,8 @@ pub enum FirstValue {
 }
 
 impl FirstValue {
-    /// Returns a record value itself if it is short enough to be a record name, or else its size.
+    /// Returns the value of a record if the value is short enough to serve as the record's name in reports. Otherwise
+    /// returns the size of the value.
     pub fn of(value: Option<&Bytes>) -> FirstValue {
         match value {
             None => FirstValue::None,
@@ -34,7 +35,7 @@ impl FirstValue {
 
 impl Ledger {
     /// Returns whether several `send()` calls of this node may share a batch, which is true for every producer.
-    #[deprecated(since = "0.1.1", note = "the sends of every producer share batches")]
+    #[deprecated(since = "0.1.1", note = "every producer may batch several send() calls")]
     pub fn gathers(&self, producer: NodeId) -> bool {
         self.producers.contains_key(&producer)
     }

@@ -24,7 +24,7 @@ pub(in crate::checkers) struct DeletedPartition {
     batches: BTreeSet<(Offset, u32)>,
     /// The highest log end offset of any replica of the deleted partition.
     pub end: Offset,
-    /// The time after which no batch was appended to the deleted partition.
+    /// An upper bound for the time of the last append to the deleted partition.
     pub last_append: Time,
 }
 

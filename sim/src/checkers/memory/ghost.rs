@@ -61,7 +61,7 @@ pub struct Seen {
     pub flushed: Offset,
     /// Whether the replica's machine has lost power since the replica was last observed.
     pub lost_power: bool,
-    /// The number of committed batches, counted from the first, that the replica is known to have.
+    /// The length of the prefix of the committed batches that the replica is known to have.
     pub complete: usize,
 }
 
@@ -74,8 +74,8 @@ pub struct Drop {
     pub node: NodeId,
     /// The time at which the removal was observed.
     pub at: Time,
-    /// Why the batch was removed, as text for a report: for example a release-dependent rule and its value, or a power
-    /// loss.
+    /// Why the batch was removed, as text for a report. Examples are a power loss, or the name and value of the `Era`
+    /// rule (a Kafka behaviour that differs between releases) that caused a truncation.
     pub why: Arc<str>,
     /// Whether a power loss or disk damage removed the batch.
     pub by_loss: bool,
@@ -101,8 +101,8 @@ pub struct Committed {
 pub enum Declared {
     /// The operator allowed the election of a leader from outside the ISR.
     UncleanElection,
-    /// At least `min.insync.replicas` machines lost their page cache or their disk. The setting's value at the time
-    /// when the record was committed applies.
+    /// At least `min.insync.replicas` machines lost their page cache or their disk. This uses the value that
+    /// `min.insync.replicas` had when the record was committed.
     PowerLoss,
 }
 
@@ -168,7 +168,8 @@ pub struct CommittedLog {
     pub committed: SharedList<Committed>,
     /// An index from CRC to position in `committed`, extended on demand.
     pub by_crc: SharedIndex,
-    /// The committed batches that were lost, each with the reason why the settings allow the loss, if they do.
+    /// The committed batches that were lost. If the settings allow the loss of a batch, its entry also has the reason,
+    /// such as an unclean election.
     pub lost: SharedList<(Committed, Option<Declared>)>,
     /// How often the partition has lost committed batches. Each loss changes the checkers' list of committed batches.
     pub rewrites: u32,
@@ -182,8 +183,8 @@ pub struct CommittedLog {
     pub state: Option<StateSeen>,
     /// The leader epoch of the last unclean election, if there was one.
     pub unclean: Option<LeaderEpoch>,
-    /// Whether an unclean election has happened and the elected broker has not yet become leader. Once it is leader,
-    /// the checkers replace their list of committed batches with its log.
+    /// Whether an unclean election has happened and the elected broker has not yet become leader. When that broker
+    /// becomes leader, the checkers replace their list of committed batches with the broker's log.
     pub unclean_pending: bool,
     /// The nodes that have lost power or data and have not recovered yet. A node has recovered once it is in the ISR
     /// with all committed records.
@@ -198,11 +199,12 @@ pub struct CommittedLog {
     /// Every batch that was ever in a replica's log, with its predecessor, sorted by offset and then epoch.
     pub links: SharedList<Link>,
     /// The offsets that were assigned to a second record within the same leader epoch. That can happen after a replica
-    /// was deleted, or after a power loss that the settings do not protect against.
+    /// was deleted, or after a power loss on at least `min.insync.replicas` machines.
     pub given_anew: Vec<(Offset, LeaderEpoch)>,
     /// The node that appended as leader in each leader epoch.
     pub appenders: Vec<(LeaderEpoch, NodeId)>,
-    /// The batches that consumers have read, sorted by offset. Of overlapping batches, only the latest read is kept.
+    /// The batches that consumers have read, sorted by offset. If the offsets of two batches overlap, only the batch
+    /// that was read last is kept.
     pub reads: SharedList<Read>,
     /// The producer, `SendId` and offset of each acknowledged record, sorted by `SendId`. Includes only producers whose
     /// settings guarantee the order of records.
@@ -224,7 +226,8 @@ pub struct CommittedLog {
     /// For each broker, the latest leader epoch in which it was not an assigned replica of this partition, or was being
     /// removed.
     pub out: Vec<(BrokerId, LeaderEpoch)>,
-    /// The replica that a stale StopReplica request has just deleted, until the `stopped-in-turn` checker reports it.
+    /// The replica that a stale StopReplica request has just deleted. The field is cleared when the `stopped-in-turn`
+    /// checker reports the deletion.
     pub untimely: Option<Untimely>,
     /// For each ISR member, the offset that it must reach within `replica.lag.time.max.ms` to stay in the ISR. That
     /// offset is an earlier log end offset of the leader. Used by the `isr-shrinks` check.
@@ -311,8 +314,8 @@ impl CommittedLog {
         })
     }
 
-    /// Returns the current leader and a follower that lags behind it. The follower is the first running ISR member in
-    /// the leader's epoch for which `is_behind(member, leader)` is true.
+    /// Returns the current leader and a follower that lags behind it. The follower is the first ISR member that is
+    /// running, is in the leader's epoch, and satisfies `is_behind(member, leader)`.
     pub fn follower_behind(&self, is_behind: impl Fn(&Seen, &Seen) -> bool) -> Option<(&Seen, &Seen)> {
         let leader = &self.replicas[self.current_leader()?];
         let behind = self.replicas.iter().find(|seen| {
@@ -331,8 +334,8 @@ impl CommittedLog {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
-    /// Returns whether a reassignment has removed a replica, or will have once the replica is taken out of the ISR. The
-    /// leader may not know the new ISR yet.
+    /// Returns whether a reassignment has removed a replica, or is removing it and only has to take it out of the ISR.
+    /// The leader may not know the new ISR yet.
     #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| {
@@ -348,8 +351,8 @@ impl CommittedLog {
         self.has_left.iter().any(|(node, epoch)| *node == seen.node && leader.leader_epoch <= *epoch)
     }
 
-    /// Returns whether a batch was written by a leader that an unclean election had deposed. Such a batch never counts
-    /// as committed, even if it was acknowledged.
+    /// Returns whether a batch was written by a former leader after an unclean election had replaced that leader. Such
+    /// a batch never counts as committed, even if it was acknowledged.
     pub fn is_of_a_deposed_leader(&self, batch: &BatchInfo) -> bool {
         self.unclean.is_some_and(|unclean| batch.epoch < unclean)
             && self.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
@@ -361,7 +364,8 @@ impl CommittedLog {
         self.appenders.iter().rev().any(|known| *known == (epoch, node))
     }
 
-    /// Returns the batch at `offset` that a replica appended as leader and dropped at or after time `since`, if any.
+    /// Returns the batch at `offset`, if any, that a replica appended as leader and then removed from its log at or
+    /// after time `since`.
     pub fn cut_as_leader(&self, node: NodeId, offset: Offset, since: Time) -> Option<BatchInfo> {
         let mut since = self.cut_at(node, offset).filter(|drop| drop.at >= since);
         since.find(|drop| self.has_led(node, drop.batch.epoch)).map(|drop| drop.batch)
@@ -405,8 +409,8 @@ impl CommittedLog {
         self.drops.iter().rev().find(|drop| drop.batch == *batch)
     }
 
-    /// Returns the index of the first committed batch that a replica lacks. The search starts after the batches that
-    /// the replica is already known to have ([`Seen::complete`]), and updates that count.
+    /// Returns the index of the first committed batch that a replica lacks. Skips the batches that the replica is
+    /// already known to have, and updates their number in [`Seen::complete`].
     pub fn first_missing(&mut self, index: usize) -> Option<usize> {
         let CommittedLog { committed, replicas, deleted, .. } = self;
         let seen = &mut replicas[index];
@@ -421,8 +425,8 @@ impl CommittedLog {
         None
     }
 
-    /// Returns the first committed batch, from index `from` on, that a replica lacks although the settings do not allow
-    /// its loss.
+    /// Returns the first committed batch that a replica lacks and whose loss the settings do not allow. Only the
+    /// committed batches from index `from` on are considered.
     pub fn first_unexcused(&self, index: usize, from: usize) -> Option<&Committed> {
         let seen = &self.replicas[index];
         self.committed.iter_from(from).find(|old| {
@@ -432,7 +436,7 @@ impl CommittedLog {
         })
     }
 
-    /// Returns the first `most` committed batches that a replica lacks.
+    /// Returns the committed batches that a replica lacks, oldest first, and at most `most` of them.
     pub fn missing(&mut self, index: usize, most: usize) -> Vec<Committed> {
         let Some(first) = self.first_missing(index) else { return Vec::new() };
         let seen = &self.replicas[index];
@@ -456,14 +460,14 @@ impl CommittedLog {
         self.lowest_minimum = self.lowest_minimum.min(minimum);
     }
 
-    /// Returns why the settings currently allow data loss in this partition (an unclean election or a power loss), if
-    /// they do. Assumes the lowest `min.insync.replicas` that the partition has had.
+    /// If the settings currently allow data loss in this partition, returns the reason: an unclean election or a power
+    /// loss. Uses the lowest `min.insync.replicas` that the partition has had.
     pub fn declared(&self) -> Option<Declared> {
         self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
     }
 
-    /// Returns why the settings currently allow the loss of the record that is, or was, at this offset (an unclean
-    /// election or a power loss), if they do.
+    /// If the settings currently allow the loss of the record at this offset, returns the reason: an unclean election
+    /// or a power loss. The record may already be lost.
     pub fn declared_at(&self, offset: Offset) -> Option<Declared> {
         let covers = |old: &Committed| old.batch.base_offset <= offset && offset <= old.batch.last_offset;
         let index = self.committed.partition_point(|old| old.batch.last_offset < offset);
@@ -472,8 +476,8 @@ impl CommittedLog {
         self.declared_of(known.map_or(self.min_insync_replicas, |old| old.minimum))
     }
 
-    /// Returns why the settings currently allow the loss of a record that was committed with `min.insync.replicas`
-    /// equal to `minimum`, if they do.
+    /// If the settings currently allow the loss of a record, returns the reason. `minimum` is the value that
+    /// `min.insync.replicas` had when the record was committed.
     fn declared_of(&self, minimum: usize) -> Option<Declared> {
         if self.unclean_pending {
             Some(Declared::UncleanElection)
@@ -491,16 +495,17 @@ impl CommittedLog {
             || !self.lost.is_empty() && self.lost.iter().any(|(_, declared)| declared.is_some())
     }
 
-    /// Returns why the settings currently allow the loss of this batch (an unclean election or a power loss), if they
-    /// do. That includes a batch that `min.insync.replicas` machines lost before they recovered, and a batch that only
-    /// a leader deposed by an unclean election committed.
+    /// If the settings currently allow the loss of this batch, returns the reason: an unclean election or a power loss.
+    /// The loss is also allowed in two further cases. In the first, `min.insync.replicas` machines lost the batch and
+    /// have since recovered. In the second, the batch was committed only by a leader that an unclean election had
+    /// replaced.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         self.excuse_of(batch, self.minimum_of(batch))
     }
 
-    /// Returns whether the loss of this batch is excused because at least `min.insync.replicas` machines lost power.
-    /// Both the machines that are affected now and those that were affected when the batch was lost are considered, so
-    /// a later recovery does not change the result.
+    /// Returns whether the loss of this batch is allowed because at least `min.insync.replicas` machines lost power.
+    /// The check covers both the current state of the machines and their state when the batch was lost. The answer
+    /// therefore stays true after the machines recover.
     pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
         self.excuse(batch) == Some(Declared::PowerLoss)
             || self
@@ -509,8 +514,8 @@ impl CommittedLog {
                 .any(|(old, declared)| old.batch == *batch && *declared == Some(Declared::PowerLoss))
     }
 
-    /// Returns whether a node's replica left the assignment or the ISR and was then deleted, in leader epoch `epoch` or
-    /// a later one.
+    /// Returns whether a node's replica was deleted in leader epoch `epoch` or a later one, after it had been removed
+    /// from the assignment or the ISR.
     pub fn was_deleted(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.has_left.iter().any(|(left, when)| *left == node && *when >= epoch)
     }
@@ -532,9 +537,9 @@ impl CommittedLog {
         committed.or_else(lost).map_or(self.min_insync_replicas, |old| old.minimum)
     }
 
-    /// Replaces the committed log, from index `from` on, with this replica's log. Batches that the replica lacks are
-    /// lost, and the batches that it has instead count as committed by it. Returns the lost batches whose loss the
-    /// settings do not allow.
+    /// Replaces the checkers' list of committed batches, from index `from` on, with this replica's log. Committed
+    /// batches that the replica lacks count as lost. The batches that the replica has in their place count as committed
+    /// by this replica. Returns the lost batches whose loss the settings do not allow.
     pub fn follow(
         &mut self,
         index: usize,
@@ -580,7 +585,8 @@ impl CommittedLog {
     /// Adds the batches that a leader's high watermark has passed since `passed_before` to the committed log. Returns
     /// the previous length of the committed log.
     ///
-    /// A leader that an unclean election has deposed commits nothing, and its earlier batches are not committed again.
+    /// If an unclean election has replaced this leader, nothing is added, and the batches that the leader committed
+    /// earlier are not added again.
     pub(in crate::checkers) fn commit(&mut self, index: usize, passed_before: Offset, at: Time) -> usize {
         let before = self.committed.len();
         let seen = &self.replicas[index];
@@ -600,7 +606,7 @@ impl CommittedLog {
 }
 
 impl CommittedLog {
-    /// Returns how many of the committed batches, counted from the first, a replica has.
+    /// Returns the length of the longest prefix of the committed batches that a replica has.
     pub(in crate::checkers) fn common_prefix(&self, index: usize) -> usize {
         let seen = &self.replicas[index];
         let held = |old: &&Committed| {
@@ -623,10 +629,11 @@ impl CommittedLog {
         healed && self.lossy.remove(&node)
     }
 
-    /// Records the current leader epoch for each of these brokers that is not an assigned replica, or is being removed.
+    /// For each of these brokers that is not an assigned replica or is being removed, stores the current leader epoch.
     ///
-    /// The target of a reassignment counts only while the controller has it among the replicas:
-    /// `/admin/reassign_partitions` still names the target of a cancelled reassignment while its replicas are deleted.
+    /// A broker that a reassignment adds counts as assigned only while it is in the controller's replica list.
+    /// `/admin/reassign_partitions` is not used for this, because after a cancellation that znode still names the
+    /// broker while the broker's replicas are deleted.
     pub(in crate::checkers) fn record_unassigned(
         &mut self,
         replicas: &[BrokerId],

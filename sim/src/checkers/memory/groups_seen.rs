@@ -33,11 +33,11 @@ pub(in crate::checkers) struct GroupSeen {
     pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
     /// The offset in `__consumer_offsets` at which the assignment in `owners` took effect.
     pub owners_from: Offset,
-    /// The version of the group's assignment from which `owners` was computed.
+    /// The version of the group's assignment that `owners` was computed from.
     assignment_version: Option<AssignmentVersion>,
-    /// Identifies the coordinator state from which `committed` was last updated: the group coordinator, and its count
-    /// of changes to committed offsets. If both are unchanged, the update is skipped. The next field does this for
-    /// `stored`.
+    /// The version of the coordinator's state from which `committed` was last updated. It consists of the coordinator's
+    /// identity and its count of changes to committed offsets. If both are unchanged, the update is skipped. The next
+    /// field is the corresponding version for `stored`.
     committed_version: Option<(Coordinator, u64)>,
     stored_version: Option<(Coordinator, u64)>,
 }
@@ -106,11 +106,11 @@ impl GroupSeen {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
-            // Partition owners can change without a new generation id: a group whose state was lost with its
-            // coordinator's log reuses generation ids.
+            // The owners of partitions can change although the generation id stays the same. If a group's state is lost
+            // together with its coordinator's log, the group uses the same generation ids again.
             if self.owners_from == Offset(i64::MAX) || owners != self.owners {
-                // Offset commits of the previous generation are below `log_end`, because the coordinator accepts none
-                // while it waits for the new assignment.
+                // All offset commits of the previous generation are below `log_end` in `__consumer_offsets`, because
+                // the coordinator accepts no commits while it waits for the new assignment.
                 (self.owners, self.owners_from) = (owners, log_end);
             }
         }
@@ -143,7 +143,8 @@ impl GroupSeen {
     }
 }
 
-/// Returns the partitions whose committed offset may have changed since the version in `last`, and updates `last`.
+/// Returns the partitions whose committed offset may have changed since the version that is stored in `last`, and
+/// stores the current version in `last`.
 fn changed(group: &Group, by: Coordinator, last: &mut Option<(Coordinator, u64)>) -> Vec<TopicPartition> {
     let before = last.replace((by, group.changes.offsets)).filter(|(before, _)| *before == by);
     match before.and_then(|(_, offsets)| group.changes.since(offsets)) {
@@ -250,7 +251,8 @@ impl GroupsSeen {
     }
 }
 
-/// Returns a group as its coordinator has it. If several brokers act as its coordinator, takes the highest generation.
+/// Returns the state of a consumer group as stored by its coordinator. If several brokers act as the group's
+/// coordinator, returns the state with the highest generation.
 pub(in crate::checkers) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<&'a Group> {
     let known = nodes.brokers().filter_map(|(_, broker)| broker.groups().group(name));
     known.max_by_key(|group| group.generation)
@@ -274,7 +276,8 @@ pub(in crate::checkers) fn offsets_partition<'a>(
 ) -> Option<&'a CommittedLog> {
     let (_, broker) = nodes.brokers().next()?;
     let topic = broker.groups().topic();
-    // A broker that has had no group request may not know the number of partitions, so count them here.
+    // Count the partitions of `__consumer_offsets` here. A broker that has not received a group request yet may not
+    // know their number.
     let count = history.partitions().filter(|of| of.topic == topic).count();
     history.get(TopicPartition { topic, partition: partition_for(group, count.max(1) as i32) })
 }

@@ -42,14 +42,15 @@ pub struct Change {
     pub epochs_changed: bool,
     /// Whether the replica's log start offset increased.
     pub start_rose: bool,
-    /// The brokers that the replica added to its ISR, or proposed to add, while it remained leader in the same epoch.
+    /// The brokers that this replica, as leader, has added or proposed to add to its ISR. Only changes within one
+    /// leader epoch count.
     pub admitted: Vec<BrokerId>,
-    /// The first batch that the replica lost in a restart although it should have survived the restart.
+    /// The first batch that the replica lost in a restart although the batch should have survived.
     pub lost_over_restart: Option<BatchInfo>,
     /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
-    /// The number of batches that were committed in the partition before this change. Any later committed batches were
-    /// committed by this change of the replica's high watermark.
+    /// The number of the partition's committed batches before this change. If there are more committed batches now,
+    /// this change of the replica's high watermark committed them.
     pub committed_from: usize,
 }
 
@@ -87,7 +88,7 @@ impl History {
         self.ghosts.get(partition).map(|ghost| &**ghost)
     }
 
-    /// Frees [`CommittedLog::links`] of every partition, which is not needed after the run.
+    /// Frees the memory of [`CommittedLog::links`] in every partition. That list is not needed after the run.
     pub(in crate::checkers) fn forget_links(&mut self) {
         self.ghosts.values_mut().for_each(|ghost| Arc::make_mut(ghost).links = Default::default());
     }
@@ -109,16 +110,17 @@ impl History {
         self.to_delete.entry(topic).or_default();
     }
 
-    /// Returns whether an operator has requested a topic's deletion, and the topic is either still marked for deletion
-    /// or is gone and has not been created again.
+    /// Returns whether a topic is being deleted or has been deleted at an operator's request. The answer is true while
+    /// the topic is marked for deletion, and after it is gone until it is created again.
     pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
         let agreed = nodes.control_plane();
         self.to_delete.contains_key(&topic)
             && (agreed.is_being_deleted(topic) || agreed.topic_id(topic).is_none())
     }
 
-    /// Forgets the partitions that are gone from ZooKeeper or from the metadata log because an operator deleted their
-    /// topic. Returns them. A partition with the same name belongs to another topic from now on.
+    /// Discards the state of the partitions that are gone from ZooKeeper or from the metadata log because an operator
+    /// deleted their topic, and returns those partitions. From now on, a partition with the same name belongs to a new
+    /// topic.
     pub(in crate::checkers) fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
         if self.to_delete.is_empty() {
             return Vec::new();
@@ -131,7 +133,8 @@ impl History {
                 ordered.map(|ghost| ghost.partition).filter(|of| agreed.partition_state(*of).is_none()),
             );
         } else {
-            // The deletion and the creation of a topic can be committed together: then only its id changes.
+            // A topic's deletion and the creation of a new topic with the same name can be committed together. The only
+            // visible change is then the topic id.
             for (topic, id) in &mut self.to_delete {
                 let before = std::mem::replace(id, agreed.topic_id(*topic));
                 if before.is_some() && before != *id {
@@ -142,7 +145,8 @@ impl History {
         for &partition in &gone {
             let ghost = self.ghosts.get_mut(partition).expect("the partition was just listed");
             self.deleted.add(ghost, nodes.now);
-            // DeleteRecords names no topic id, so a request that is in flight applies to the new topic.
+            // Keep the offset that DeleteRecords requested. Such a request has no topic id, so if it is still in
+            // flight, it will apply to a new topic with the same name.
             *ghost = Arc::new(CommittedLog {
                 is_made_anew: true,
                 ordered: ghost.ordered,
@@ -153,8 +157,8 @@ impl History {
     }
 
     /// Reads the controller's partition states again, and returns a change for each partition whose state or assignment
-    /// changed. The `deleted` partitions are always read, because a new topic can have the same state as the one it
-    /// replaces.
+    /// changed. The partitions in `deleted` are always read, because a new topic can have exactly the same state as the
+    /// deleted topic with its name.
     pub(in crate::checkers) fn read_states(
         &mut self,
         nodes: &Nodes,
@@ -218,9 +222,9 @@ impl History {
         changed
     }
 
-    /// Returns the replicas that a reassignment in ZooKeeper adds to a partition, and those that a cancelled
-    /// reassignment added and that are still in the ISR. Must be called after every change of the partition's state or
-    /// assignment.
+    /// Returns the replicas that a reassignment in ZooKeeper is adding to a partition. Replicas that a cancelled
+    /// reassignment added are included for as long as they are in the ISR. Must be called after every change of the
+    /// partition's state or assignment.
     pub(in crate::checkers) fn read_added(
         &mut self,
         partition: TopicPartition,
@@ -270,8 +274,8 @@ impl History {
         }
     }
 
-    /// Compares a changed replica with its last observed state. Returns the change, a read-only view of the replica and
-    /// the partition's `CommittedLog`, or `None` if the replica does not exist.
+    /// Compares a changed replica with its last observed state. Returns three values: the change, a read-only view of
+    /// the replica, and the partition's `CommittedLog`. Returns `None` if the replica does not exist.
     #[inline]
     pub(in crate::checkers) fn on_mark<'nodes>(
         &mut self,
@@ -283,9 +287,9 @@ impl History {
         self.observe_replica(node, partition, nodes.broker(node)?, nodes, at)
     }
 
-    /// Observes a replica after the event in which its broker's process ended. In that event the broker may have
-    /// committed records and sent responses. Must be called before [`History::on_process_event`] records the end of the
-    /// process.
+    /// Observes a replica after the event in which its broker's process ended. This is needed because the broker may
+    /// have committed records and sent responses in that same event. Must be called before
+    /// [`History::on_process_event`] records the end of the process.
     pub(in crate::checkers) fn on_last_mark(
         &mut self,
         node: NodeId,
@@ -316,8 +320,9 @@ impl History {
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
         let ghost = self.ghost_mut(partition);
         if ghost.deletion != Deletion::Begun {
-            // The operator's request to delete the topic may have been refused, or be older than the partition. In
-            // KRaft mode replicas are removed only after the topic is gone from the metadata.
+            // A request to delete the topic does not prove that this replica was removed for that reason. The request
+            // may have been refused, or may be older than the partition. In KRaft mode a topic's replicas are removed
+            // only after the topic is gone from the metadata.
             let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
             ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }
@@ -325,9 +330,9 @@ impl History {
         ghost.forget(node, at);
     }
 
-    /// Returns whether a replica was left over from a deleted topic with the same name: its log has a different topic
-    /// id, or its broker is not assigned to the new partition. With ZooKeeper, a reassignment can leave a replica that
-    /// the deletion does not remove.
+    /// Returns whether a replica is left over from a deleted topic with the same name. That is the case if the
+    /// replica's log has a different topic id, or if its broker is not assigned to the new partition. With ZooKeeper, a
+    /// reassignment can leave behind a replica that the topic deletion then does not remove.
     #[inline]
     fn is_stray(
         &self,

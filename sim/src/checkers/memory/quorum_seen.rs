@@ -26,7 +26,7 @@ pub(in crate::checkers) struct QuorumSeen {
     /// The running controllers. The next field counts how often a controller has died.
     alive: Arc<BTreeSet<NodeId>>,
     died: u64,
-    /// The controllers whose disk was damaged, and that have not replicated all committed records again.
+    /// The controllers whose disk was damaged and that have not yet fetched all committed records again.
     damaged: Arc<BTreeSet<NodeId>>,
     /// The last observed state of each controller that has led the metadata quorum.
     last: Arc<BTreeMap<NodeId, LeaderState>>,
@@ -44,7 +44,7 @@ pub(in crate::checkers) struct Leading<'a> {
     pub epoch: LeaderEpoch,
     /// Whether the leader has just started to lead this epoch.
     pub begins: bool,
-    /// Whether no quorum leader of a later epoch has committed anything. If false, this leader has been deposed.
+    /// True unless a quorum leader of a later epoch has committed records. If false, this leader has been deposed.
     pub is_newest: bool,
     /// The leader's high watermark, if it has one yet.
     pub high_watermark: Option<Offset>,
@@ -79,8 +79,8 @@ impl QuorumSeen {
         Some(Leading { node, epoch, begins, is_newest: epoch >= self.epoch, high_watermark, start, batches })
     }
 
-    /// Takes the records below a quorum leader's high watermark as the committed metadata, even if earlier leaders
-    /// committed different records.
+    /// Stores the records below a quorum leader's high watermark as the committed metadata. They replace any different
+    /// records that earlier leaders committed.
     pub fn record(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {
@@ -101,8 +101,8 @@ impl QuorumSeen {
         self.committed.extend(new.take_while(|batch| batch.last_offset < high_watermark).copied());
     }
 
-    /// Returns the index of the first committed batch that a log lacks. Batches below `start` are in a snapshot, and
-    /// ignored.
+    /// Returns the index of the first committed batch that a log lacks. Batches below offset `start` are ignored,
+    /// because they are in a snapshot.
     pub fn first_missing(&self, start: Offset, batches: &[BatchInfo]) -> Option<usize> {
         let from = self.committed.partition_point(|batch| batch.base_offset < start);
         let begins = batches.partition_point(|batch| batch.base_offset < start);

@@ -5,8 +5,8 @@ use kafka::broker::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 
-/// Saves memory by letting the checkers' copy of one replica's log (at `index`) share identical chunks with the copies
-/// of the other replicas' logs. The first `kept` batches have not changed since the last call.
+/// Saves memory in the checkers' copies of the replica logs: the copy for the replica at `index` shares its chunks with
+/// the other copies wherever they are identical. The first `kept` batches have not changed since the last call.
 pub(in crate::checkers) fn share_log(replicas: &mut [Seen], index: usize, kept: usize) {
     let (before, rest) = replicas.split_at_mut(index);
     let Some((seen, after)) = rest.split_first_mut() else { return };
@@ -80,7 +80,8 @@ impl Seen {
             && old.base_offset < new.base_offset
         {
             let front = self.batches.partition_point(|batch| batch.base_offset < new.base_offset);
-            // Batches below the log start offset were deleted. Missing batches at or above it count as dropped.
+            // Missing batches below the log start offset were deleted on purpose. Only the missing batches at or above
+            // that offset count as dropped.
             dropped
                 .extend(self.batches.iter().take(front).filter(|batch| batch.last_offset >= start).copied());
             self.batches.drop_front(front);

@@ -1,5 +1,5 @@
-//! An index from keys to list positions that forks of the simulation share. The first write after a fork copies only
-//! the last few entries, however large the index is.
+//! An index from keys to list positions. Clones of the simulation share its memory. The first write after cloning
+//! copies only the last few entries, however large the index is.
 //!
 //! Entries are stored in sorted, immutable, shared arrays (sorted runs, as in an LSM tree), and each array is longer
 //! than all later ones. New entries stay unsorted until there are enough for an array. The cost of an insertion or a
@@ -38,12 +38,13 @@ impl SharedIndex {
         }
     }
 
-    /// Records that the elements from this position on were replaced or removed, and must be indexed again.
+    /// Notes that the list elements from this position on were replaced or removed, so that they are indexed again.
     pub fn truncate(&mut self, place: usize) {
         self.upto = self.upto.min(place);
     }
 
-    /// Returns the list positions at which elements with this key are, or were before they were removed.
+    /// Returns the list positions of the elements with this key. The positions of elements that have since been removed
+    /// are included.
     pub fn places(&self, key: u32) -> impl Iterator<Item = usize> + '_ {
         let in_runs = self.runs.iter().flat_map(move |run| {
             let first = run.partition_point(|(known, _)| *known < key);

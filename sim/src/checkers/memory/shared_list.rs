@@ -1,14 +1,14 @@
-//! A list that forks of the simulation share. The first write after a fork copies only the last few elements, however
-//! long the list is.
+//! A list whose memory is shared between clones of the simulation. The first write after cloning copies only the last
+//! few elements, however long the list is.
 //!
 //! Elements are stored in immutable, shared chunks of `CHUNK` elements, followed by one mutable ("open") chunk. Nearly
 //! all lists of the checkers grow at the end and are searched by binary search.
 
 use std::sync::Arc;
 
-/// The number of elements in a full chunk of a `SharedList`, and the maximum in its last chunk. It is 63 rather than 64
-/// to save memory: 64 elements plus the `Arc`'s reference counts would just exceed an allocator size class, which
-/// wastes up to a quarter.
+/// The number of elements in a full chunk of a `SharedList`. The last chunk may have fewer. The number is 63 rather
+/// than 64 to save memory: 64 elements plus the `Arc`'s reference counts would just exceed an allocator size class,
+/// which wastes up to a quarter of the allocation.
 const CHUNK: usize = 63;
 
 /// A copy-on-write list that is cheap to clone, and to grow and shrink at its end.
@@ -16,8 +16,8 @@ const CHUNK: usize = 63;
 pub struct SharedList<T> {
     /// The full, immutable chunks of the list, each of exactly [`CHUNK`] elements.
     closed: Arc<Vec<Arc<[T]>>>,
-    /// The number of elements in the full chunks (`closed`). Cached, because nearly every access needs only the last
-    /// chunk (`open`).
+    /// The number of elements in the full chunks (`closed`). The number is cached so that `closed` is rarely read:
+    /// nearly every access needs only the last chunk (`open`).
     before: usize,
     /// The last chunk of the list, to which new elements are added. Empty only if the list is empty.
     open: Arc<Vec<T>>,
@@ -164,8 +164,8 @@ impl<T: Clone> SharedList<T> {
 }
 
 impl<T: PartialEq> SharedList<T> {
-    /// Saves memory by sharing the chunks that are equal to those of `other`. Skips the chunks before index `from`,
-    /// which an earlier call has compared.
+    /// Saves memory: if a chunk of this list equals the corresponding chunk of `other`, the two lists share one copy.
+    /// Skips the chunks before index `from`, because an earlier call has already compared them.
     #[inline]
     pub fn share_with(&mut self, other: &SharedList<T>, from: usize) {
         // A full chunk becomes immutable and shareable only when the next element is pushed.

@@ -67,7 +67,8 @@ pub struct Transaction {
     /// records that were sent afterwards belong to that previous transaction.
     before: Option<usize>,
     state: Begun,
-    /// Whether the application has ended, or its abort of the transaction failed.
+    /// Whether the transaction is abandoned: its application has stopped running, or the application's attempt to abort
+    /// it failed.
     is_abandoned: bool,
 }
 
@@ -130,15 +131,16 @@ pub struct Transactions {
     applications: Arc<BTreeMap<NodeId, Application>>,
     all: Arc<Vec<Transaction>>,
     of_send: Arc<BTreeMap<SendId, usize>>,
-    /// The last transactional `send()` call, by topic and by the name of its first record.
+    /// For each topic and record name, the last transactional `send()` call to that topic whose first record has that
+    /// name.
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
-    /// The `send()` calls that were made after another producer took over the `transactional.id`, each with that
-    /// producer.
+    /// The `send()` calls that a producer made after another producer had taken over its `transactional.id`. Each call
+    /// is stored with the producer that took over the id.
     sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
-    /// The input records for which a consume-transform-produce application need not have written an output record,
-    /// because the input or output topic was deleted. A new topic can have the same record at the same offset, so each
-    /// entry also stores the number of partition deletions so far.
+    /// The input records for which a consume-transform-produce application is not required to have written an output
+    /// record, because the input or output topic was deleted. Each entry also stores how many partitions had been
+    /// deleted by then. That number keeps the entries distinct if a new topic has the same record at the same offset.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that have been deleted.
     deletions: u64,
@@ -314,8 +316,8 @@ impl Transactions {
         transaction.ended = matches!(transaction.end, End::Committed | End::Aborted).then_some(now);
     }
 
-    /// Records that a producer now owns its `transactional.id`. Producers that owned the id before time `asked` have
-    /// lost it.
+    /// Records that a producer now owns its `transactional.id`. Other producers that acquired the same id before the
+    /// logical time `asked` lose it.
     fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
@@ -341,8 +343,8 @@ impl Transactions {
         }
     }
 
-    /// Records that a consume-transform-produce application has received an input record, for which it must write the
-    /// output record `result` to topic `to`.
+    /// Records that a consume-transform-produce application has received an input record. The application must now
+    /// write an output record with the value `result` to the topic `to`.
     pub(crate) fn on_input(&mut self, input: Input, to: Topic, result: &str) {
         let inputs = Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default();
         if self.polled_from_deleted.contains(&input.partition) {
@@ -380,7 +382,8 @@ impl Transactions {
         }
     }
 
-    /// Records whether a poll of a partition returned records of a deleted topic or of the new topic with its name.
+    /// Stores whether the last poll of a partition returned records from a deleted topic, or from the new topic with
+    /// the same name.
     pub(in crate::checkers) fn on_poll(&mut self, partition: TopicPartition, is_deleted: bool) {
         if self.polled_from_deleted.contains(&partition) != is_deleted {
             let partitions = Arc::make_mut(&mut self.polled_from_deleted);
@@ -397,7 +400,8 @@ impl Transactions {
         }
     }
 
-    /// Returns whether a transaction started before this partition, which had been deleted, was created again.
+    /// For a partition that was deleted and then created again, returns whether a transaction started before the
+    /// partition was created again.
     pub(in crate::checkers) fn began_before_recreation(
         &self,
         transaction: &Transaction,
@@ -446,8 +450,8 @@ impl Transactions {
         self.named.get(&(topic, record.clone())).copied()
     }
 
-    /// Returns the producer that had taken over the sender's `transactional.id` at the time of this `send()` call, if
-    /// any.
+    /// If another producer had already taken over the sender's `transactional.id` when this `send()` call was made,
+    /// returns that other producer.
     pub fn successor_at(&self, send: SendId) -> Option<NodeId> {
         self.sends_after_takeover.get(&send).copied()
     }
@@ -468,8 +472,8 @@ impl Transactions {
     }
 }
 
-/// Returns `index`, or, if that transaction's `beginTransaction()` threw, the index of the earlier transaction to which
-/// its records belong.
+/// Returns the index of the transaction that contains the records sent for transaction `index`. That is normally
+/// `index` itself. If `beginTransaction()` threw for that transaction, it is the index of an earlier transaction.
 fn effective_index(all: &[Transaction], mut index: usize) -> usize {
     while all[index].state == Begun::Never
         && let Some(before) = all[index].before
@@ -514,7 +518,8 @@ pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
 /// The transactional batches in each leader's log, with their outcomes.
 pub(in crate::checkers) type Written = BTreeMap<TopicPartition, Vec<(RecordBatch, Decided)>>;
 
-/// Reads the leaders' transactional batches, except in internal topics. Only markers below the high watermark count.
+/// Reads the transactional batches from the leaders' logs, except in internal topics. Transaction markers count only if
+/// they are below the high watermark.
 pub(in crate::checkers) fn written(
     history: &History,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,

@@ -39,8 +39,9 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
         || ghost.committed_with(*offset).is_some()
         || ghost.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
         || ghost.deleted > *offset
-        // After an unclean election the record may not count as committed for the checkers. The acknowledgement is
-        // still valid if the responding broker's own high watermark has passed the record.
+        // After an unclean election, the acknowledged record may be missing from the checkers' list of committed
+        // records. The acknowledgement is still valid if the high watermark of the responding broker has passed the
+        // record.
         || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
         // The acknowledgement is also valid if the responding broker was deposed after it responded, and has truncated
         // the records that it appended as leader.
@@ -52,12 +53,15 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     }
     let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
     context.find(&INFO, ghost, *offset, || {
-        vec![format!("{partition}: {producer} got an ack for {name} at offset {offset}, which no high watermark has passed.")]
+        vec![format!(
+            "{partition}: {producer} got an ack for {name} at offset {offset}, but no high watermark \
+             has passed that offset."
+        )]
     });
 }
 
-/// Checks an acknowledgement that has no offset. That is valid with `acks=0`. In two releases it is also valid for a
-/// duplicate batch (the release-dependent rule `forgotten-batch`).
+/// Checks an acknowledgement that has no offset. The offset may be missing with `acks=0`. In two Kafka releases it may
+/// also be missing when the broker acknowledges a duplicate batch (the `Era` rule `forgotten-batch`).
 fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,
@@ -96,7 +100,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
             .iter()
             .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some());
         let Some(send) = context.ledger.send_of(ghost.partition, &batch) else { continue };
-        // A retry may have the same offset and bytes in another leader epoch. Only the acknowledged copy counts.
+        // A retried batch may have the same offset and bytes as the original, but a different leader epoch. Check only
+        // the copy that was acknowledged.
         if !send.became(&batch) {
             continue;
         }

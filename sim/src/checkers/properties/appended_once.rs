@@ -59,7 +59,8 @@ fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
     bytes(one) == bytes(other)
 }
 
-/// Returns how often a batch is in the log and how often it was sent, if it was appended more often than it was sent.
+/// If a batch was appended more often than it was sent, returns the number of its copies in the log and the number of
+/// times that it was sent.
 pub(in crate::checkers) fn problem(
     batch: &BatchInfo,
     log: &Log,
@@ -71,7 +72,8 @@ pub(in crate::checkers) fn problem(
     (appended > sent).then_some((appended, sent))
 }
 
-/// Returns how often a batch was sent by the producers that still hold it. `None` if that cannot be determined.
+/// Returns how many times a batch was sent, according to the producers that have not completed the batch yet. Returns
+/// `None` if that cannot be determined.
 fn times_sent(batch: &BatchInfo, ghost: &CommittedLog, context: &Context<'_>) -> Option<usize> {
     let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
     let producers = running.filter_map(|slot| match &*slot.process {

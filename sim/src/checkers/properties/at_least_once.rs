@@ -1,9 +1,9 @@
 //! `at-least-once`: a consumer group skips no record.
 //!
-//! A group does not read again what it has committed. So when an offset is committed, a member must have processed each
-//! record below it, or still be processing it. If that member then dies, the record is never processed. The application
-//! is at fault if it commits too early, or if it passes records to other threads while `enable.auto.commit` commits
-//! them. Kafka is at fault if committed offsets are lost.
+//! A group does not read the records below its committed offset again. So when an offset is committed, a member must
+//! have processed each record below it, or still be processing it. If that member dies before it finishes, the record
+//! is never processed. The application is at fault if it commits too early, or if it passes records to other threads
+//! while `enable.auto.commit` commits their offsets. Kafka is at fault if committed offsets are lost.
 
 use super::groups_seen::GroupsSeen;
 use super::history::History;
@@ -40,7 +40,8 @@ pub(in crate::checkers) struct AtLeastOnce {
     in_progress: Arc<BTreeMap<NodeId, Vec<Held>>>,
     /// The consumers and partitions with a seek that no poll has followed yet.
     pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
-    /// The groups and partitions whose records were polled or processed since the last check of commits.
+    /// The (group, partition) pairs for which records were polled or processed since the committed offsets were last
+    /// checked.
     touched: Arc<BTreeSet<Key>>,
     /// For each deleted partition, the highest position that each group has polled in a new topic with the same name.
     recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
@@ -54,7 +55,7 @@ impl AtLeastOnce {
         }
     }
 
-    /// Forgets a deleted partition, whose records need not be processed.
+    /// Discards the state of a deleted partition, because groups are not required to process its records.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
         for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
@@ -63,7 +64,7 @@ impl AtLeastOnce {
         Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
     }
 
-    /// Records that a consumer has returned records from `poll`, or that its application has processed some.
+    /// Records that a consumer's `poll` has returned records, or that the consumer's application has processed records.
     pub(in crate::checkers) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let (partition, records) = match delivery {
             Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
@@ -169,7 +170,8 @@ impl AtLeastOnce {
     }
 
     /// Marks the records that a group member has skipped with a seek as processed, so that skipping them is not a
-    /// violation. This is needed before the member's next poll, because it can commit its new position first.
+    /// violation. This cannot wait until the member's next poll, because the member can commit its new position before
+    /// it polls.
     fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
         for (node, partition) in self.pending_seeks.iter().filter(|(_, partition)| *partition == key.1) {
             let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
@@ -189,8 +191,9 @@ impl AtLeastOnce {
             return;
         };
         if let Some(polled_to) = self.recreated.get(partition) {
-            // Ignore an offset that the group committed before the topic was deleted and created again. Such an offset
-            // has either been removed by the coordinator, or is beyond what the group has polled in the new topic.
+            // Ignore an offset that the group committed before the topic was deleted and created again. Such an old
+            // offset is recognized in one of two ways: the coordinator has removed it, or it is beyond what the group
+            // has polled in the new topic.
             let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
             if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
                 return;

@@ -27,9 +27,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to consumers without a group",
 };
 
-/// The limit on iterations per second of the loop inside `poll`. That many cost a tenth of a CPU or more, while a
-/// consumer that blocks correctly needs about ten. The limit tolerates a few milliseconds of spinning between the end
-/// of a wait and the awaited response.
+/// The maximum number of iterations per second of the loop inside `poll`. At this rate the loop uses a tenth of a CPU
+/// or more. A consumer that blocks correctly needs about ten iterations per second. The limit is high enough to
+/// tolerate a few milliseconds of busy looping between the end of a wait and the arrival of the response.
 const MAX_ITERATIONS_PER_SECOND: u64 = 10_000;
 const SECOND: Micros = Micros(1_000_000);
 

@@ -32,15 +32,15 @@ pub(in crate::checkers) fn on_change(
     context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
 }
 
-/// Describes how a replica violates log start offset <= high watermark <= log end offset, or recovery point <= log end
-/// offset, if it does.
+/// Checks that a replica has `log start offset <= high watermark <= log end offset` and `recovery point <= log end
+/// offset`. Describes the violation if there is one.
 #[inline]
 pub(in crate::checkers) fn problem(view: &ReplicaView<'_>) -> Option<String> {
     let (start, end) = (view.log.start_offset(), view.log.end_offset());
     let high_watermark = view.high_watermark;
     let recovery_point = view.log.recovery_point();
-    // Until the controller assigns a role, the high watermark comes from the checkpoint file and may exceed the log
-    // end.
+    // Until the controller makes the replica a leader or a follower, the replica's high watermark comes from the
+    // checkpoint file and may exceed the log end offset.
     let idle = view.role == Role::Idle;
     if start < Offset::ZERO || start > end {
         Some(format!("log start {start}, log end {end}"))

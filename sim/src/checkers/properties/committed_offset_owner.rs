@@ -23,8 +23,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to a member that owned the partition when it sent the commit",
 };
 
-/// Checks that a consumer owned the partition for which it has committed an offset, when it receives the successful
-/// response.
+/// Called when a consumer receives a successful response to an offset commit. Checks that the consumer owned the
+/// partition for which it committed.
 #[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
@@ -38,7 +38,8 @@ pub(in crate::checkers) fn on_delivery(
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
     let Some(membership) = consumer.member().map(|member| &member.membership) else { return };
     if membership.is_alone() {
-        // The coordinator accepts commits from non-members only while the group is empty.
+        // Skip a consumer that is not a group member. The coordinator accepts its commits only while the group is
+        // empty.
         return;
     }
     let (Some(group), Some(seen)) = (current(nodes, membership.group()), groups.get(membership.group()))

@@ -8,7 +8,8 @@
 //! The logs are also checked at the end of the run, because a later consumer would receive every record committed
 //! there.
 //!
-//! A record is identified by the batch that was acknowledged to its producer, or by its first value if that is unique.
+//! The checker identifies a record by the batch that was acknowledged to its producer. It also identifies a `send()`
+//! call by the value of its first record, if that value is unique.
 
 use super::history::History;
 use super::ledger::{Ledger, Send};
@@ -85,8 +86,8 @@ pub(in crate::checkers) fn is_unwanted(send: &Send, ledger: &Ledger) -> bool {
     ledger.transactions.of(send.id).is_some_and(|transaction| !transaction.may_count())
 }
 
-/// Returns a `send()` call whose records are in this batch although `read_committed` consumers must not see them, if
-/// there is one.
+/// Looks in this batch for records that `read_committed` consumers must not see. Returns the `send()` call that
+/// produced such a record, if there is one.
 pub(in crate::checkers) fn unwanted<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
@@ -107,8 +108,8 @@ fn sends_in<'a>(
         let send = ledger.transactions.named(partition.topic, &name)?;
         (ledger.times_sent(partition.topic, &name) == 1).then(|| ledger.get(send))?
     });
-    // A delayed record may occupy the offset that was acknowledged for another record, so records that have a name are
-    // matched by name rather than by offset.
+    // Match a record by its name (the short value that the scenario gave it) if it has one, and not by its offset. A
+    // delayed record may occupy the offset that was acknowledged for another record.
     let is_nameless = |send: &&Send| !send.is_named();
     told.into_iter().filter(is_nameless).chain(named)
 }

@@ -17,7 +17,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to data losses that the settings allow, such as an unclean leader election",
 };
 
-/// Reports records that were lost while the fetch response that contains them was in flight.
+/// Reports a violation if a consumer receives records that the partition lost while the fetch response was in flight.
 #[inline]
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
@@ -37,7 +37,8 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     }
 }
 
-/// Reports the records in `missing`, which the current leader lacks, that a consumer has already read.
+/// Reports a violation for each record in `missing` that a consumer has already read. `missing` lists the committed
+/// records that the current leader lacks.
 #[inline]
 pub(in crate::checkers) fn on_leader_without(
     missing: &[Committed],

@@ -58,9 +58,9 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
             if context.at < waits_since.max(since) + MAX_STALL {
                 continue;
             }
-            // The partition's owner may have processed all records without committing the offset, which is not a
-            // violation. From 2.3 on, a position is not committed while it is being validated (KIP-320), and the next
-            // commit follows only after the next record.
+            // It is not a violation if the partition's owner has processed all records but has not committed the
+            // offset. From Kafka 2.3 on, a consumer does not commit a position while it is validating that position
+            // (KIP-320). The consumer then commits again only after it has received another record.
             if members.iter().any(|(node, member)| has_processed_all(*node, member, ghost, context.nodes)) {
                 continue;
             }

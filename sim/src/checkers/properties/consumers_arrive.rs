@@ -32,8 +32,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if knows_nobody(NodeId(index as u16), nodes) {
             continue;
         }
-        // A group member without a coordinator may wait forever for an offset commit, and a member whose `poll` threw
-        // has stopped reading.
+        // Two kinds of group member are not expected to keep reading. A member without a coordinator may wait forever
+        // for an offset commit, and a member whose `poll` threw has stopped.
         let stays = |member: &Member| {
             member.application.has_ended()
                 || writes_to_deleted_topic(member.membership.group(), history, context)

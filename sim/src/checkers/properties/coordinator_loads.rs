@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "does not apply to a commit that was lost together with the log",
+    excused: "does not apply to an offset commit whose record was lost from __consumer_offsets",
 };
 
 /// If a change of this replica has made its broker a group coordinator, checks that the broker has loaded every
@@ -55,7 +55,8 @@ pub(in crate::checkers) fn on_mark(
     }
 }
 
-/// Returns whether a commit is in the log, but the coordinator has loaded neither that commit nor a later one.
+/// Returns whether a coordinator has missed an offset commit. That is the case if the commit is in the coordinator's
+/// log, but the coordinator has loaded neither that commit nor a later one.
 fn is_forgotten(known: Option<Offset>, stored_at: Offset, start: Offset, end: Offset) -> bool {
     let is_in_log = start <= stored_at && stored_at < end;
     is_in_log && known.is_none_or(|known| known < stored_at)

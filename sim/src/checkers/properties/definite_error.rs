@@ -1,14 +1,14 @@
 //! `definite-error`: a record whose send failed with a definite error never becomes visible.
 //!
-//! `kafka::producer::outcome` lists the errors that guarantee that a record was not written. A send has definitely
-//! failed only if none of its attempts had an unknown outcome. A record is visible if a consumer received it, or if it
-//! is below the current leader's high watermark at the end of the run.
+//! A definite error is one that guarantees that the record was not written. `kafka::producer::outcome` lists these
+//! errors. A `send()` call has definitely failed only if none of its attempts had an unknown outcome. A record is
+//! visible if a consumer received it, or if it is below the current leader's high watermark at the end of the run.
 //!
 //! This property holds in every simulated release and with every value of the release-dependent rules, because the list
 //! contains only errors that every release returns before it appends. The unit tests violate it with hand-made logs.
 //!
-//! A record is identified by its first value, so unnamed records and records that the application sent again are not
-//! checked.
+//! The checker identifies a `send()` call by the value of its first record, which serves as a name. It therefore skips
+//! generated records, which have no name, and records that the application sent again.
 
 use super::history::{CommittedLog, History};
 use super::ledger::{Ledger, Outcome};
@@ -88,8 +88,8 @@ pub(in crate::checkers) fn is_refused(
     (!acked && ledger.times_sent(partition.topic, name) == 1).then(|| name.clone())
 }
 
-/// Checks at the end of the run that no leader has committed a record whose `send()` failed with an error that
-/// guarantees that nothing was written.
+/// Checks at the end of the run that no leader has committed a record that should not exist. Such a record's `send()`
+/// call failed with an error that guarantees that nothing was written.
 pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };

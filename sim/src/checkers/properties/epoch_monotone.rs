@@ -20,8 +20,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "not checked for deleted records; the cache entry of a leader epoch without records may be at \
-         the log end or at the start of the next epoch",
+    excused: "not checked for deleted records; if a leader epoch has no records, its cache entry may start \
+         at the log end offset or where the next epoch starts",
 };
 
 pub(in crate::checkers) fn on_change(
@@ -38,7 +38,8 @@ pub(in crate::checkers) fn on_change(
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
     }
-    // Check the new batches and the one before them. After a truncation or a change of the cache, check all batches.
+    // Check the new batches and the batch before them. If the log was truncated or the leader epoch cache changed,
+    // check all batches.
     let from = match change.cut || change.epochs_changed {
         true => 0,
         false if change.kept == ghost.replicas[change.index].batches.len() => return,
@@ -50,8 +51,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// Describes the violation if a leader did not add its epoch to its leader epoch cache when it was elected, in releases
-/// whose leaders should do so.
+/// Checks that a newly elected leader has added its epoch to its leader epoch cache, and describes the violation if it
+/// has not. Applies only to the releases in which leaders are supposed to add the epoch at that time.
 fn missing_leader_epoch(
     change: &Change,
     view: &ReplicaView<'_>,
@@ -72,7 +73,8 @@ fn missing_leader_epoch(
     })
 }
 
-/// Describes an epoch cache entry that remains at a follower's log end after a truncation to that offset.
+/// Checks a follower that has just truncated its log. If its leader epoch cache still has an entry at the new log end
+/// offset, describes that entry.
 fn entry_left_by_truncation(change: &Change, view: &ReplicaView<'_>) -> Option<(Offset, String)> {
     let is_cut = change.cut && change.high_watermark_before.is_some();
     if is_cut && matches!(view.role, Role::Follower(_)) { entry_at_log_end(view) } else { None }
@@ -88,9 +90,9 @@ pub(in crate::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -> Option<(O
     ))
 }
 
-/// Describes the first problem with the leader epochs of a replica's log, in the batches from index `from` on. The
-/// epoch cache is not checked below offset `deleted`: DeleteRecords trims the cache immediately, and a crash may
-/// restore the records but not the cache entries.
+/// Checks the leader epochs of a replica's log, starting at the batch with index `from`, and describes the first
+/// problem. The epoch cache is not checked below offset `deleted`. DeleteRecords trims the cache immediately, and a
+/// crash may restore the deleted records but not their cache entries.
 pub(in crate::checkers) fn problem(
     view: &ReplicaView<'_>,
     from: usize,

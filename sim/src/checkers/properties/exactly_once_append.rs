@@ -4,9 +4,9 @@
 //! committed batches with equal content are one batch that was appended twice. (A record that the *application* sends
 //! again is a new record with a new timestamp, and Kafka does not deduplicate it.)
 //!
-//! The property is checked for idempotent producers, and for all producers if a scenario names it. An idempotent
-//! producer may give a batch a new sequence number, and so a new CRC, before a retry. It remembers all CRCs of the
-//! batch until the batch completes.
+//! The property is checked for idempotent producers. If a scenario enables it explicitly, it is checked for all
+//! producers. An idempotent producer may give a batch a new sequence number, and so a new CRC, before a retry. The
+//! producer remembers all CRCs of the batch until the batch completes.
 
 use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -57,8 +57,9 @@ fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 
-/// Returns the offsets of the original and the duplicate, if a batch that an idempotent producer is still retrying was
-/// committed twice. The producer may have given the batch new sequence numbers, so its earlier CRCs are matched too.
+/// Checks whether a batch that an idempotent producer is still retrying was committed twice. If so, returns the offsets
+/// of the original and the duplicate. The producer may have given the batch new sequence numbers, which changes its
+/// CRC, so the batch's earlier CRCs are compared too.
 fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {

@@ -1,8 +1,10 @@
-//! `exactly-one-result`: a consume-transform-produce application commits exactly one result for each input record.
+//! `exactly-one-result`: a consume-transform-produce application commits exactly one output record for each input
+//! record.
 //!
-//! The property is checked against the leaders' logs at the end of the run. No input may have two results. An input
-//! must have a result once its group has committed past it, although the result's transaction marker may still be in
-//! flight. Inputs whose results have the same value are counted together.
+//! The property is checked against the leaders' logs at the end of the run. No input record may have two output
+//! records. An input record must have an output record once the group has committed an offset past the input, although
+//! the transaction marker for the output may still be in flight. Input records whose output records have the same value
+//! are counted together.
 
 use super::groups_seen::led_offsets_partition;
 use super::history::{CommittedLog, History};
@@ -18,15 +20,15 @@ use std::collections::BTreeMap;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::exactly_one_result as usize,
     name: "exactly-one-result",
-    claim: "a consume-transform-produce application commits at most one result for each input record, and never commits an input's \
-         offset without its result",
-    broken: "an input record has two committed results, or none",
+    claim: "a consume-transform-produce application commits at most one output record for each input \
+         record, and never commits an input's offset without its output record",
+    broken: "an input record has two committed output records, or none",
     also_called: "Exactly-once semantics; Jepsen's `duplicate` and `lost-write` anomalies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "does not apply to: data losses in the logs of coordinators; results that were lost or \
-         deleted, or whose partition has no leader; the missing result of an input from a deleted \
+    excused: "does not apply to: data losses in the logs of coordinators; output records that were lost or \
+         deleted, or whose partition has no leader; the missing output of an input record from a deleted \
          topic",
 };
 
@@ -64,7 +66,7 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
         {
             let line = format!(
                 "group {group} has committed past offset {offset} of {partition}, but that record's \
-                     result {value} is not committed."
+                     output {value} is not committed."
             );
             context.find_in(&INFO, *partition, *offset, || vec![line]);
         }
@@ -94,8 +96,8 @@ fn has_all_records(ghost: &CommittedLog) -> bool {
     has_start && ghost.lost.is_empty() && ghost.declared().is_none()
 }
 
-/// Returns the offset that a consume-transform-produce application's group has committed for the partition of an input
-/// record.
+/// Given an input record of a consume-transform-produce application, returns the offset that the application's group
+/// has committed for that record's partition.
 fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
     let offsets_partition = led_offsets_partition(history, nodes, &input.group)?;
     let coordinator =

@@ -33,8 +33,8 @@ const BETWEEN_COMMITS: Micros = Micros(5_000_000);
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
         let Some(ghost) = history.get(partition) else { continue };
-        // If a partition is still being written to, as by offset commits, its latest high watermark is still
-        // propagating.
+        // Skip a partition that is still being written to, for example by offset commits. Its followers may not have
+        // learned the latest high watermark yet.
         let next = if partition.topic.name() == OFFSETS_TOPIC { BETWEEN_COMMITS } else { Micros::ZERO };
         if ghost.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
             continue;

@@ -1,9 +1,9 @@
 //! `isr-entry`: a leader adds a follower to the ISR only if the follower has reached the leader's high watermark and
 //! the start offset of the leader's epoch.
 //!
-//! A new leader's high watermark may be below records that the previous leader committed, but all of those are below
-//! the start of the new epoch (KAFKA-7128). The checker uses what the leader knows about the follower when it proposes
-//! the change, because the leader cannot know what the follower has lost since its last fetch.
+//! A new leader's high watermark may be below records that the previous leader committed, but all of those records are
+//! below the start of the new epoch (KAFKA-7128). The checker uses what the leader knew about the follower when the
+//! leader proposed the ISR change, because the leader cannot know what the follower has lost since its last fetch.
 
 use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -45,7 +45,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// Returns a follower's log end offset and the offset required to join the ISR, if the follower has not reached it.
+/// If a follower has not reached the offset that is required to join the ISR, returns the follower's log end offset and
+/// that required offset.
 pub(in crate::checkers) fn lacks(view: &ReplicaView<'_>, member: BrokerId) -> Option<(Offset, Offset)> {
     let remote = view.followers.iter().find(|remote| remote.broker == member)?;
     let needs = view.epoch_start?.max(view.high_watermark);

@@ -1,9 +1,10 @@
 //! `isr-shrinks`: a follower that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.
 //!
-//! The leader checks for lagging followers every half of that time. If a follower has not reached the log end offset
-//! that the leader had at time T, it was last caught up before T. The first lag check more than the allowed time after
-//! T must therefore propose an ISR without it. The checker samples a new time and log end offset whenever the follower
-//! reaches the previous offset, and allows one extra lag check.
+//! The leader checks for lagging followers every `replica.lag.time.max.ms / 2`. Suppose that a follower has not reached
+//! the log end offset that the leader had at time T. Then the follower was last caught up before T. So the leader's
+//! first lag check after T + `replica.lag.time.max.ms` must propose an ISR without the follower. Whenever the follower
+//! reaches the recorded offset, the checker records a new T and a new log end offset. The checker allows the leader one
+//! extra lag check.
 //!
 //! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
 //! leader whose clock was changed is not checked.

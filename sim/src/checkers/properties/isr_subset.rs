@@ -1,9 +1,9 @@
 //! `isr-subset`: the controller's ISR contains only assigned replicas, and includes the leader.
 //!
-//! During a reassignment, a replica that is being removed may still be in the ISR (KAFKA-9672): both sides
-//! of the move count as assigned until it ends. When a reassignment is cancelled or replaced, a ZooKeeper controller
-//! first writes the new assignment and then removes the added replicas from the ISR (`updateCurrentReassignment` in
-//! `KafkaController`). Such a replica counts as assigned until it has left the ISR.
+//! During a reassignment, a replica that is being removed may still be in the ISR (KAFKA-9672), so both the old and the
+//! new replicas count as assigned until the reassignment ends. When a reassignment is cancelled or replaced, a
+//! ZooKeeper controller first writes the new assignment and then removes the added replicas from the ISR
+//! (`updateCurrentReassignment` in `KafkaController`). Such a replica counts as assigned until it has left the ISR.
 //!
 //! This property holds in every simulated release and with every value of the release-dependent rules: every writer of
 //! an ISR takes the members from an assignment, and makes its write conditional on the version of the partition state
@@ -26,8 +26,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to replicas that a reassignment adds or removes",
 };
 
-/// Checks that a new partition state's ISR has only assigned replicas and includes the leader. `added` lists the
-/// replicas that a reassignment adds, or added before it was cancelled.
+/// Checks that the ISR of a new partition state has only assigned replicas and includes the leader. `added` lists the
+/// replicas that a reassignment is adding, including those of a reassignment that has since been cancelled.
 pub(in crate::checkers) fn on_state(ghost: &CommittedLog, added: &[BrokerId], context: &mut Context<'_>) {
     let Some((who, why)) = ghost.state.as_ref().and_then(|state| problem(state, added)) else { return };
     let name = match context.nodes.broker_node(who) {
@@ -37,7 +37,8 @@ pub(in crate::checkers) fn on_state(ghost: &CommittedLog, added: &[BrokerId], co
     context.find(&INFO, ghost, ghost.committed_end(), || vec![format!("{}: {name} {why}.", ghost.partition)]);
 }
 
-/// Returns a broker that is in the ISR without being assigned, or that leads without being in the ISR, and the reason.
+/// Returns a broker that violates `isr-subset`, and the reason. Either the broker is in the ISR but is not an assigned
+/// replica, or it is the leader but is not in the ISR.
 pub(in crate::checkers) fn problem(
     state: &StateSeen,
     added: &[BrokerId],

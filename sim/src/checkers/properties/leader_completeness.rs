@@ -20,13 +20,13 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to data losses that the settings allow, such as an unclean leader election",
 };
 
-/// Checks the current leader's log after the partition's state has changed. Returns the committed batches that it
-/// lacks.
+/// Checks the current leader's log after the partition's state has changed. Returns the committed batches that the
+/// leader lacks.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
     check(ghost, context)
 }
 
-/// Checks the current leader's log after a replica has changed. Returns the committed batches that it lacks.
+/// Checks the current leader's log after a replica has changed. Returns the committed batches that the leader lacks.
 #[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,

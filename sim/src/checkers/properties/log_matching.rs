@@ -18,8 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          allow (unclean leader election, power loss)",
 };
 
-/// Compares the replicas' logs again after the partition's state has changed. This is needed after a data loss that the
-/// settings allow, because only ISR members are compared from then on.
+/// Compares the replicas' logs again after the partition's state has changed. After a data loss that the settings
+/// allow, only the logs of ISR members are compared, so a change of the ISR can add logs to compare.
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if ghost.has_declared_loss() {
         (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
@@ -61,8 +61,9 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     }
 }
 
-/// Returns whether a replica's log must match those of the other replicas. After a data loss that the settings allow, a
-/// returning replica may still have to truncate the lost records, so it is compared only once it is in the ISR.
+/// Returns whether a replica's log must match the logs of the other replicas. After a data loss that the settings
+/// allow, a replica that comes back may still have to truncate the lost records. In that case its log is compared only
+/// once the replica is in the ISR.
 pub(in crate::checkers) fn comparable(ghost: &CommittedLog, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))

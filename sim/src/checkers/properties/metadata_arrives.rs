@@ -63,9 +63,9 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
     behind.map(line).collect()
 }
 
-/// Returns whether a broker's metadata image equals the committed image. Settings of a deleted topic that the broker
-/// still has (the release-dependent rule `deleted-settings`) are ignored: they have no effect unless a topic of that
-/// name exists again.
+/// Returns whether a broker's metadata image equals the committed image. In some releases a broker keeps the settings
+/// of a deleted topic (the `Era` rule `deleted-settings`). The comparison ignores those settings, because they have no
+/// effect unless a topic with that name exists again.
 fn is_current(image: &MetadataImage, committed: &MetadataImage) -> bool {
     let mut image = image.clone();
     let exists = |name: &str| committed.topic_ids.contains_key(&Topic::new(name));

@@ -44,7 +44,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "KIP-320",
     excused: "does not apply to: seeks; records below the log start offset; a record that replaces another \
-         of the same leader epoch after a power loss that the settings do not protect against",
+         of the same leader epoch after at least min.insync.replicas machines lost power",
 };
 
 /// The read position of every consumer in every partition.
@@ -62,11 +62,12 @@ struct Reader {
     position: Offset,
     /// The batches that the consumer received, in offset order.
     reads: SharedList<Read>,
-    /// The half-open offset ranges that the consumer's position moved over without `poll` returning records.
+    /// The offset ranges (end exclusive) that the consumer's position moved past although `poll` returned no records
+    /// from them.
     passed: Vec<(Offset, Offset)>,
-    /// Two values from the last comparison of the consumer's reads with the committed batches: how often the partition
-    /// had lost committed batches ([`CommittedLog::rewrites`]), and the leader epoch. The comparison is repeated when
-    /// either changes.
+    /// The state at the time when the consumer's reads were last compared with the committed batches. It consists of
+    /// the number of times that the partition had lost committed batches ([`CommittedLog::rewrites`]), and the leader
+    /// epoch. The comparison is repeated when either value changes.
     compared: (u32, LeaderEpoch),
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -89,13 +90,14 @@ impl NoSilentGap {
         self.forget(node, None);
     }
 
-    /// Records that the consumers of a deleted partition keep their positions.
+    /// Marks the consumers' positions in this partition as positions in a deleted topic. The consumers keep these
+    /// positions.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let readers = Arc::make_mut(&mut self.readers).iter_mut().filter(|((_, of), _)| *of == partition);
         readers.for_each(|(_, reader)| reader.is_of_deleted_topic = true);
     }
 
-    /// Handles a poll or a position reset that a leader of a deleted topic has served.
+    /// Handles a poll or a position reset whose response came from the leader of a deleted topic.
     pub(in crate::checkers) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
             Delivery::Polled { partition, position, .. } => {
@@ -198,9 +200,9 @@ impl Reader {
         gap.filter(|gap| *gap >= ghost.deleted).or_else(|| self.skipped_of_new_history(from, batches, ghost))
     }
 
-    /// Returns the first committed batch below offset `from` that the consumer did not receive. The search runs only if
-    /// this poll returned a committed batch. It also requires that, since the previous search, the leader epoch has
-    /// changed or records were lost.
+    /// Returns the first committed batch below offset `from` that the consumer did not receive. The function looks for
+    /// such a batch only if two conditions hold: this poll returned a committed batch, and the leader epoch has changed
+    /// or records were lost since the function last looked.
     fn skipped_of_new_history(
         &mut self,
         from: Offset,
@@ -217,8 +219,8 @@ impl Reader {
         let begin = self.start.max(ghost.deleted);
         let mut skipped = None;
         let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
-        // Logs that agree at one offset normally agree below it. After a data loss, though, lost batches may lie
-        // between batches that were kept.
+        // Two logs that are equal at one offset are normally also equal below it. After a data loss, though, lost
+        // batches may lie between batches that were kept.
         let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
             let batch = &ghost.committed.get(index).expect("the index is below the length").batch;
@@ -236,8 +238,8 @@ impl Reader {
         skipped
     }
 
-    /// Returns whether the consumer may skip the batch: it is a marker, or a transactional batch that a poll filtered
-    /// out.
+    /// Returns whether it is correct for the consumer to skip the batch. That is true for a transaction marker, and for
+    /// a transactional batch that `poll` filtered out.
     fn is_left_out(&self, batch: &BatchInfo) -> bool {
         let place = self.passed.partition_point(|(_, to)| *to <= batch.base_offset);
         let has_passed = || self.passed.get(place).is_some_and(|(from, _)| *from <= batch.base_offset);
@@ -266,16 +268,17 @@ pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &CommittedLo
         .is_some_and(|old| (old.batch.crc, old.batch.epoch) == (header.crc, header.partition_leader_epoch))
 }
 
-/// Returns whether the record at offset `gap` replaced a record of the same leader epoch, after a power loss that the
-/// settings do not protect against. A consumer cannot distinguish the two records by offset and epoch.
+/// Returns whether the record at offset `gap` replaced a record of the same leader epoch, which at least
+/// `min.insync.replicas` machines lost in a power loss. A consumer cannot distinguish the two records by offset and
+/// epoch.
 fn is_reused_in_same_epoch(gap: Offset, ghost: &CommittedLog) -> bool {
     let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
     ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
 }
 
-/// Returns whether the node is a `read_committed` consumer. The `no-silent-gap` checker cannot determine which records
-/// such a consumer is right to skip.
+/// Returns whether the node is a `read_committed` consumer. For such a consumer, the `no-silent-gap` checker cannot
+/// tell a record that was correctly skipped from one that was wrongly skipped.
 pub(in crate::checkers) fn reads_committed(nodes: &Nodes, node: NodeId) -> bool {
     let process = nodes.slots.get(usize::from(node.0)).map(|slot| &*slot.process);
     matches!(process, Some(Process::Consumer(consumer)) if consumer.reads_committed())

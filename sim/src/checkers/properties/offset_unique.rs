@@ -21,8 +21,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          records that an operator has deleted",
 };
 
-/// Checks that a poll or an acknowledgement does not put a second record at a known offset. Returns an offset at which
-/// an earlier read returned a different record, even if that is not a violation.
+/// Checks that a poll or an acknowledgement does not show a different record at an offset whose record is already
+/// known. If an earlier read returned a different record at some offset, returns that offset, even if the difference is
+/// not a violation.
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
@@ -88,16 +89,19 @@ fn acked_twice(
 }
 
 fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &mut Context<'_>) {
-    // If the record that was read first was lost in a way that the settings allow, its offset may be reused.
+    // Two reads of one offset may return different records if the record of the earlier read was lost in a way that the
+    // settings allow, such as an unclean election.
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
     let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
-    // The offset may also be reused if the first record was served by a leader that an unclean election had deposed.
+    // Two reads of one offset may also return different records if the earlier read came from a former leader, which an
+    // unclean election had already replaced.
     let is_old = |batch: &BatchInfo| batch.base_offset == old.base_offset && batch.crc == old.crc;
     let was_committed = ghost.committed_at(old.base_offset).is_some_and(|one| is_old(&one.batch))
         || ghost.lost.iter().any(|(one, _)| is_old(&one.batch));
     let deposed = ghost.unclean.is_some() && !was_committed;
-    // A deleted record may or may not reappear after a crash. If it does not, its offset may be reused.
+    // After a crash, a record that DeleteRecords removed may or may not be in the log again. If the record is not, a
+    // new record may get its offset.
     let deleted = old.last_offset < ghost.deleted;
     if declared || deposed || deleted || ghost.declared_at(offset).is_some() {
         return;

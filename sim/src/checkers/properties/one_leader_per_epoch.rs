@@ -20,7 +20,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
-    // After a restart the whole log appears to be new, although the broker has not appended it.
+    // After a restart the checkers see every batch of the log as new, although the broker has not just appended these
+    // batches.
     if seen.role != Role::Leader || change.role_changed {
         return;
     }

@@ -36,8 +36,8 @@ type Name = Arc<str>;
 pub(in crate::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
-    /// Checks that the coordinator has the newest process as the member for a `group.instance.id`, after a static
-    /// member has received its assignment or has been fenced.
+    /// Called when a static member receives its assignment or is fenced. Checks that the coordinator's member for that
+    /// `group.instance.id` is the process that joined last.
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,
@@ -96,8 +96,8 @@ impl OneMemberPerInstance {
     }
 }
 
-/// Returns whether the member id that the coordinator has (`counted`) is older than the process's own (`own`). An id
-/// that is not in the list of past ids (`ids`) counts as newer.
+/// Returns whether the member id that the coordinator has (`counted`) is older than the member id of this process
+/// (`own`). An id that is not in the list of past member ids (`ids`) counts as newer.
 fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
     let place = |id: &Name| ids.iter().rposition(|known| known == id);
     counted.and_then(place) < place(own) && counted.is_some_and(|counted| place(counted).is_some())
@@ -113,8 +113,8 @@ mod tests {
         for (counted, own, wrong) in [
             (Some("first"), "second", true),
             (Some("second"), "first", false),
-            // The third consumer process with this `group.instance.id` has joined, but has not received its assignment
-            // yet.
+            // In this test case a third consumer process has joined with the same `group.instance.id`, but has not
+            // received its assignment yet.
             (Some("third"), "second", false),
             (None, "second", false),
         ] {

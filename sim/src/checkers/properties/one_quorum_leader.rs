@@ -18,8 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",
-    excused: "not checked in clusters with ZooKeeper, or when so many controllers have lost records from \
-         disk that the rest are not a majority",
+    excused: "not checked in clusters with ZooKeeper, or when the controllers whose disks lost no records \
+         are not a majority",
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
@@ -31,11 +31,13 @@ pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, 
         leading.epoch,
         name(other)
     );
-    // Violations are deduplicated by offset, so passing the epoch as the offset reports each epoch only once.
+    // A violation is reported only once for each offset. Pass the epoch in place of the offset, so that the violation
+    // is reported once for each epoch.
     context.find_in(&INFO, MetadataLog::partition(), Offset(i64::from(leading.epoch.0)), || vec![line]);
 }
 
-/// Returns another controller that has led in the epoch in which this leader has just started, if there is one.
+/// Given a quorum leader that has just been elected, returns another controller that has already led in the same epoch,
+/// if there is one.
 pub(in crate::checkers) fn other_leader(leading: &Leading<'_>, seen: &QuorumSeen) -> Option<NodeId> {
     seen.leaders.get(&leading.epoch).copied().filter(|first| leading.begins && *first != leading.node)
 }

@@ -41,7 +41,8 @@ pub(in crate::checkers) fn on_order(
     });
 }
 
-/// Returns the request's broker epoch and the broker's own, if the request was meant for an earlier incarnation.
+/// If a controller request was meant for an earlier incarnation of the broker, returns the broker epoch in the request
+/// and the broker's current epoch.
 pub(in crate::checkers) fn problem(order: &CarriedOut) -> Option<(i64, i64)> {
     let (meant_for, own) = (order.meant_for?, order.in_life?);
     (meant_for < own).then_some((meant_for.0, own.0))

@@ -19,8 +19,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "does not apply to: records that were lost in a power loss that the settings do not protect \
-         against; a replica that was deleted",
+    excused: "does not apply to: records that were lost because at least min.insync.replicas machines lost \
+         power; a replica that was deleted",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
@@ -31,8 +31,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     for index in from..ghost.replicas[change.index].batches.len() {
         let batches = &ghost.replicas[change.index].batches;
         let link = link(batches, index, change.node);
-        // This search of the known batches is fast, because it nearly always ends near the end of the list: a leader's
-        // batch is new, and a follower's batch is among the most recent.
+        // Finding a batch in the list of known batches is fast, because the batch nearly always belongs near the end of
+        // the list. A leader's batch is new, and a follower's batch is among the most recent.
         let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
         let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
         match known {

@@ -36,8 +36,8 @@ pub(in crate::checkers) fn on_delivery(
         return;
     }
     let ghost = history.ghost_mut(*partition);
-    // `SendId`s increase across all producers, so a newly acknowledged record belongs at or near the end of the sorted
-    // list.
+    // The list of acknowledged records is sorted by `SendId`. These ids increase across all producers, so a newly
+    // acknowledged record belongs at or near the end of the list.
     let place = ghost.sent.partition_point(|(_, known, _)| known < send);
     let same = |(producer, _, _): &(NodeId, SendId, Offset)| *producer == node;
     let before = (0..place).rev().filter_map(|index| ghost.sent.get(index).copied()).find(same);
@@ -71,9 +71,9 @@ pub(in crate::checkers) fn on_delivery(
 /// number.
 const PRUNE_EVERY: usize = 128;
 
-/// Removes the acknowledged records that the `producer-order` check no longer needs from `CommittedLog::sent`. Future
-/// acknowledgements can only be for a producer's oldest pending record or later ones. Of the records before that
-/// pending record, only the last is kept for comparison.
+/// Prunes the list of acknowledged records (`CommittedLog::sent`) to what the `producer-order` check still needs. A
+/// producer's future acknowledgements can only be for its oldest pending record or for later records. So the check
+/// needs only the last of the records that precede the oldest pending record.
 fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();

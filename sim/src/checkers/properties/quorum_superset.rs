@@ -53,7 +53,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// Returns the current leader's index and the name of an electable replica that it does not wait for, if there is one.
+/// Looks for a replica that the controller may elect, but that the current leader does not wait for before it commits.
+/// Returns the leader's index and that replica's name, if there is one.
 pub(in crate::checkers) fn problem(ghost: &CommittedLog, context: &Context<'_>) -> Option<(usize, String)> {
     let index = ghost.current_leader()?;
     let view = context.nodes.replica(context.nodes.broker(ghost.replicas[index].node)?, ghost.partition)?;

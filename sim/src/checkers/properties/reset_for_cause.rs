@@ -1,9 +1,10 @@
 //! `reset-for-cause`: a consumer's position is not reset while it is valid in the leader's log.
 //!
-//! A consumer is reset, or gets an out-of-range error, because the leader does not have its position (too low or too
-//! high), or has different records there than the consumer read. So at some time since the consumer last received
-//! records, a leader must have lacked the last batch that was read, or the position. A position that the application
-//! set and has not read from is not checked.
+//! There are two valid reasons to reset a consumer's position or to return an out-of-range error. The position may be
+//! outside the leader's log (too low or too high), or the leader may have different records there than the consumer
+//! read. So a reset is valid only if, at some time since the consumer last received records, a leader lacked the
+//! position or the last batch that was read. If the application set the position and has not read from it yet, the
+//! position is not checked.
 
 use super::history::{Change, CommittedLog, History, Seen, find};
 use super::{Context, Handed, PropertyInfo, PropertyKind};
@@ -77,8 +78,8 @@ impl ResetForCause {
         }
     }
 
-    /// Records which consumer positions may be reset without a violation, after a replica has changed its role,
-    /// truncated its log or raised its log start offset.
+    /// Called after a replica has changed its role, truncated its log or raised its log start offset. Marks the
+    /// consumer positions that may now be reset without a violation.
     #[inline]
     pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &CommittedLog) {
         let moved = change.role_changed || change.cut || change.start_rose;
@@ -140,13 +141,14 @@ impl ResetForCause {
     }
 }
 
-/// Returns whether resetting this consumer's position from offset `from` is a violation, because the position was valid
-/// on every leader.
+/// Returns whether a reset of this consumer's position, which was at offset `from`, is a violation. It is a violation
+/// if that position was valid on every leader.
 pub(in crate::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
     reader.position == from && !reader.has_cause
 }
 
-/// Returns whether some possible leader lacks the consumer's position or the last batch that it read.
+/// Returns whether a reset of the consumer's position is justified: some replica that the consumer may take for the
+/// leader lacks that position, or lacks the last batch that the consumer read.
 pub(in crate::checkers) fn has_cause(reader: &Reader, ghost: &CommittedLog) -> bool {
     ghost.replicas.iter().any(|seen| may_be_leader(seen, ghost) && !has_position(seen, reader))
 }

@@ -38,7 +38,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, cont
     });
 }
 
-/// Returns the offset below which a log must survive a restart of its broker.
+/// Returns the offset up to which a log's records must survive a restart of its broker.
 pub(in crate::checkers) fn safe_end(before: &Seen) -> Offset {
     if before.lost_power { before.flushed } else { before.end }
 }

@@ -43,7 +43,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
     let refuses_markers = |ghost: &CommittedLog| is_below_minimum(ghost, nodes) && gets_markers(ghost);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
-        // `send()` blocks for a deleted topic, and later `send()` calls of the same producer wait for that call.
+        // A `send()` call to a deleted topic blocks. The same producer's later `send()` calls then wait behind the
+        // blocked call.
         if history.is_being_deleted(send.partition.topic, nodes) {
             blocked.insert(send.producer);
         }

@@ -61,7 +61,8 @@ pub(in crate::checkers) fn on_delivery(
     }
 }
 
-/// Returns whether a member is stable in the group's current generation, so that its commits are accepted.
+/// Returns whether a member has finished joining the group's current generation, so that the coordinator accepts its
+/// offset commits.
 fn is_unfenced(member: &Member, group: &Group) -> bool {
     let (id, generation) = member.membership.generation();
     member.membership.phase() == Phase::Stable && generation == group.generation && group.has(id)

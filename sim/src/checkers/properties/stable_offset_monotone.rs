@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "there are no exceptions: this property must always hold within one leader epoch",
 };
 
-/// Each leader's last stable offset (LSO). It is stored only while it is below the leader's high watermark.
+/// The last stable offset (LSO) of each leader. A leader has an entry only while its LSO is below its high watermark.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct StableOffsetMonotone {
     held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,

@@ -1,8 +1,8 @@
-//! `start-is-told`: a consumer that starts at the beginning of a partition is not positioned after the log start
-//! offset.
+//! `start-is-told`: a consumer that asks to start at the earliest offset is not positioned after the log start offset.
 //!
-//! The initial position must not exceed the highest log start offset that any replica has had. A consumer that starts
-//! at the end is recognized by the end offset that it received just before.
+//! The consumer's initial position must not exceed the highest log start offset that any replica has had. Consumers
+//! that ask to start at the latest offset are exempt. The checker recognizes them because their position equals the end
+//! offset that they have just received.
 
 use super::end_offset_monotone::EndOffsetMonotone;
 use super::history::{CommittedLog, History};

@@ -1,5 +1,5 @@
-//! `stopped-in-turn`: a replica that was assigned again is not deleted by the StopReplica request that ended its
-//! previous assignment.
+//! `stopped-in-turn`: if a replica is removed from a partition and then assigned to it again, a delayed StopReplica
+//! request for the removal must not delete the replica.
 //!
 //! A StopReplica request carries the leader epoch in which the controller sent it (KIP-570), and a replica that knows a
 //! newer epoch rejects it. So a deleted replica's epoch must not be newer than the last epoch in which it was
@@ -43,8 +43,9 @@ pub(in crate::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut C
     });
 }
 
-/// Returns whether a replica in leader epoch `own` should have rejected the StopReplica request that deleted it. `out`
-/// is the latest leader epoch in which it was not an assigned replica, or was being removed.
+/// Returns whether a replica was deleted by a stale StopReplica request, which it should have rejected. `own` is the
+/// replica's leader epoch. `out` is the latest leader epoch in which the replica was not assigned to the partition, or
+/// was being removed from it.
 pub(in crate::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
     own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
 }

@@ -65,8 +65,8 @@ impl UnfencedIsr {
             let node = context.nodes.broker_node(*member);
             let name = node.map_or(format!("broker {member}"), |node| context.nodes.name(node).to_owned());
             let epoch = agreed.partition_state(*partition).map_or(0, |(state, _)| state.leader_epoch.0);
-            // Violations are deduplicated by offset, so passing the leader epoch as the offset reports each epoch only
-            // once.
+            // A violation is reported only once for each offset. Pass the leader epoch in place of the offset, so that
+            // the violation is reported once for each epoch.
             context.find_in(&INFO, ghost.partition, Offset(i64::from(epoch)), || {
                 vec![format!("{partition}: {name} is fenced, but is still in the ISR.")]
             });

@@ -1,5 +1,5 @@
-//! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every member of its own
-//! ISR.
+//! `weak-isr`: below its high watermark, a broker that acts as leader has the same records as every member of the ISR
+//! that this broker knows.
 
 use super::history::{Change, CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -17,7 +17,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 1, 0),
     source: "KIP-320",
-    excused: "does not apply to: data losses that the settings allow; a member that has lost records, \
+    excused: "does not apply to: data losses that the settings allow; an ISR member that has lost records, \
          until it is in the ISR again with every committed record",
 };
 
@@ -65,8 +65,8 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
         return;
     }
     let differs = first_missing(&leads.batches, &follows.batches, from.max(ghost.deleted), limit);
-    // The logs may differ at an offset whose loss the settings currently allow. In that case, remember the offset so
-    // that the next comparison starts there.
+    // If the two logs differ at an offset where the settings currently allow data loss, remember that offset, so that
+    // the next comparison starts there.
     let upto = differs.filter(|offset| ghost.declared_at(*offset).is_some());
     ghost.weakly_matched.set(pair, upto.unwrap_or(limit));
     let Some(offset) = differs else { return };
@@ -84,8 +84,8 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
     });
 }
 
-/// Returns whether the settings allowed other replicas to lose the leader's batch at `offset`, as when the leader is
-/// deposed.
+/// Returns whether the settings allowed other replicas to lose the batch that this leader has at `offset`. That can
+/// happen when this leader has been deposed.
 pub(in crate::checkers) fn is_declared(ghost: &CommittedLog, leader: &Seen, offset: Offset) -> bool {
     let Some(batch) = find(&leader.batches, offset) else { return false };
     ghost.excuse(batch).is_some()

@@ -1,12 +1,13 @@
 //! `whole-transaction`: if an application is told that its transaction is committed, all of the transaction is
 //! committed.
 //!
-//! The property is checked against the leaders' logs at the end of the run. A record that an abort marker follows is
-//! lost to `read_committed` consumers, even though it is in the log. A missing marker may still arrive:
-//! `stable-offset-arrives` checks that it does.
+//! The property is checked against the leaders' logs at the end of the run. If a record is followed by an abort marker,
+//! `read_committed` consumers never receive it, even though it is in the log. A missing marker is not a violation,
+//! because it may still arrive: `stable-offset-arrives` checks that it does.
 //!
-//! A group's committed offset must come from a transaction that may have committed, and that no later committed
-//! transaction has superseded. The group coordinator removes the offsets of a deleted topic, so those are not required.
+//! A group's committed offset must come from a transaction that may have been committed, and no later committed
+//! transaction may have sent another offset for the partition. The offsets of a deleted topic are not required, because
+//! the group coordinator removes them.
 
 use super::audit::{Audit, Fate};
 use super::consumed::Consumed;
@@ -60,7 +61,7 @@ pub(in crate::checkers) fn finish(
     }
 }
 
-/// Returns whether `__transaction_state` or `__consumer_offsets` has lost records, or may have.
+/// Returns whether `__transaction_state` or `__consumer_offsets` has lost, or may have lost, records.
 pub(super) fn has_lost_anything(history: &History) -> bool {
     let mut own = history.ghosts().filter(|ghost| {
         [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
@@ -111,8 +112,9 @@ fn waits(group: &Group, partition: TopicPartition) -> bool {
     group.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
 }
 
-/// Checks a group's committed offset (`stored`) against the offsets that transactions have sent. If no possible outcome
-/// of those transactions explains it, returns the offset that the last committed transaction sent.
+/// Checks a group's committed offset (`stored`) against the offsets that were sent with `sendOffsetsToTransaction`.
+/// Returns `None` if some possible outcome of those transactions leads to `stored`. Otherwise returns the expected
+/// offset, which is the offset that the last committed transaction sent.
 pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {
@@ -123,7 +125,8 @@ pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Optio
     (!may_be_stored.any(|(_, offset)| Some(*offset) == stored)).then_some(*last)
 }
 
-/// Returns whether an offset was sent only in transactions that the application did not try to commit.
+/// Returns whether a consumer offset was passed to `sendOffsetsToTransaction` only in transactions that the application
+/// did not try to commit.
 pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
     let mut own = all.iter().filter(|(_, offset)| *offset == stored).peekable();
     own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())

@@ -48,7 +48,8 @@ fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
 
 #[test]
 fn records_rewritten_below_the_position_are_a_gap() {
-    // The consumer has read records a, b and c. Then b and c were lost, and x, y and z were committed from offset 1 on.
+    // The consumer has read the records `a`, `b` and `c`. Then `b` and `c` were lost, and the records `x`, `y` and `z`
+    // were committed from offset 1 on.
     let rewritten = || {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         assert_eq!(small.deliver(5, &polled(0, "a0 b0 c0", 3)), [""; 0]);
@@ -66,7 +67,8 @@ fn records_rewritten_below_the_position_are_a_gap() {
     // The consumer has moved back to the offset at which the logs diverge.
     let mut small = rewritten();
     assert_eq!(small.deliver(5, &polled(1, "a0 x1 y1 z1", 4)), [""; 0]);
-    // Nothing was lost, but the consumer read records that only a deposed leader had committed.
+    // No committed record was lost, but the consumer read from a deposed leader, and received records that no other
+    // leader committed.
     let mut small = rewritten();
     (small.ghost().rewrites, small.ghost().rewritten_from) = (0, Offset(i64::MAX));
     assert_eq!(small.deliver(5, &polled(3, "a0 x1 y1 z1", 4)), ["no-silent-gap"]);

@@ -18,7 +18,8 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
         assert_eq!(audit.records[0].fate, Fate::Deleted(Offset(1)), "starts at {start}");
     }
-    // A crash lowers the leader's log start offset again. A follower may still lack the deleted record.
+    // After an operator has deleted a record, a crash restores the leader's old log start offset. It is not a violation
+    // if a follower still lacks the deleted record.
     let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
     small.ghost().replicas[1].batches.drop_front(1);
     small.ghost().ordered = Offset(1);
@@ -97,7 +98,7 @@ fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
         assert_eq!(found.contains(&"leader-completeness"), broken, "{then}, then {now}: {found:?}");
         let found = small().change(3, |change| change.cut = true);
         assert_eq!(found.contains(&"candidate-completeness"), broken, "{then}, then {now}: {found:?}");
-        // A later read returns a different record at the lost record's offset.
+        // A consumer reads the lost record's offset a second time, and receives a different record.
         let mut small = small();
         small.deliver(5, &polled(0, "a0 b0", 2));
         let found = small.deliver(5, &polled(1, "a0 c1", 2));
@@ -107,7 +108,8 @@ fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
 
 #[test]
 fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
-    // Record `b` was on one machine, which lost it. That is allowed with min.insync.replicas=1, but not with 2.
+    // Record `b` was on only one machine, and that machine lost it. The loss is allowed with `min.insync.replicas=1`,
+    // but is a violation with `min.insync.replicas=2`.
     for (minimum, expected) in [(1, Some("power-loss")), (2, None)] {
         let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 2);
         small.ghost().min_insync_replicas = minimum;
@@ -133,7 +135,7 @@ fn lost() -> Fate {
 
 #[test]
 fn the_audit_searches_the_logs_for_unacknowledged_records() {
-    // Neither record `m` nor record `n` was acknowledged. The leader's log has only `m`.
+    // Neither of the records `m` and `n` was acknowledged. The leader's log has only `m`.
     let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 1);
     small.send(1, "m");
     small.send(2, "n");
@@ -149,8 +151,8 @@ fn the_audit_searches_the_logs_for_unacknowledged_records() {
 
 #[test]
 fn a_duplicate_is_the_same_record_at_another_offset() {
-    // Record `b` was acknowledged at offset 1, and every replica has dropped that copy. A copy from a producer retry is
-    // at offset 2, or in no log.
+    // Record `b` was acknowledged at offset 1, and every replica has since dropped that copy. In the first test case, a
+    // producer retry left a second copy at offset 2. In the second case, no log has a copy.
     for (log_now, fate) in [("a0 c1 b1", Fate::Duplicate(Offset(2))), ("a0 c1", lost())] {
         let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
         small.send(1, "b");

@@ -61,7 +61,8 @@ fn committed_metadata() {
     // The third record, c, was never committed, so the new leader may lack it.
     assert_eq!(quorum.leads(2, 2, true, "a1 b1 d2", None), [""; 0]);
     assert_eq!(quorum.leads(3, 3, true, "a1 e3", None), ["committed-metadata"]);
-    // The lost record is reported only once, because the checkers then take the new leader's log as the committed log.
+    // The loss is reported only once. After reporting it, the checkers replace their list of committed records with the
+    // new leader's log.
     assert_eq!(quorum.leads(1, 4, true, "a1 e3 f4", None), [""; 0]);
     // A different record at the offset of a committed record is a loss too.
     assert_eq!(quorum.leads(1, 4, false, "a1 e3 f4", Some(3)), [""; 0]);

@@ -37,8 +37,8 @@ fn one_active_controller() {
     assert_eq!(small.state(&change()), [""; 0]);
     let deposed = StateChange { controller_epoch: ControllerEpoch(3), ..change() };
     assert_eq!(small.state(&deposed), ["one-active-controller"]);
-    // When a leader changes the ISR, the partition state keeps the epoch of the controller that elected the leader. An
-    // old controller epoch is then not a violation.
+    // When a leader changes the ISR, the partition state keeps the epoch of the controller that elected the leader. So
+    // in a state that a leader wrote, an old controller epoch is not a violation.
     assert_eq!(small.state(&StateChange { by_controller: false, ..deposed }), [""; 0]);
 }
 

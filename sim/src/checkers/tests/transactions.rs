@@ -54,7 +54,8 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.call_returns(PRODUCER, TransactionCall::Begin, true);
     small.calls(PRODUCER, TransactionCommand::Abort, true);
     assert_eq!((small.end_of(2), small.end_of(3)), (Some(End::Committed), Some(End::Aborted)));
-    // A `beginTransaction()` that throws starts no transaction, so the next send belongs to the previous one.
+    // A `beginTransaction()` that throws starts no transaction, so the next `send()` call belongs to the previous
+    // transaction.
     small.calls(PRODUCER, TransactionCommand::Begin, true);
     small.calls(PRODUCER, TransactionCommand::Begin, false);
     small.send(4, "m4");
