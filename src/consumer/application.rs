@@ -8,9 +8,10 @@
 //!     +--+ nothing, for a second
 //! ```
 //!
-//! One thread does all of this. While it processes records, only the consumer's heartbeat thread runs. Alternatively,
-//! the thread passes the records to worker threads and polls again at once. It can then commit either the offset of the
-//! first unprocessed record or, as `enable.auto.commit` does, offsets that include unprocessed records.
+//! One application thread does all of this. While that thread processes records, the consumer's heartbeat thread is the
+//! only other thread that runs. Alternatively, the application thread passes the records to worker threads and polls
+//! again at once. In that case the application commits either the offset of the first unprocessed record or, as
+//! `enable.auto.commit` does, offsets that include unprocessed records.
 //!
 //! Left out: handling exceptions out of `poll`, after which this application stops using the consumer.
 
@@ -39,7 +40,7 @@ pub enum Doing {
     },
     /// The application thread is inside `commitSync`.
     Commits {
-        /// Whether the application thread processes the polled records after `commitSync` returns.
+        /// Whether the application thread still has to process the polled records after `commitSync` returns.
         works_then: bool,
     },
     /// The application thread is inside the consumer's `close`, which commits offsets first.
@@ -61,8 +62,8 @@ pub struct Application {
     owes_commit: bool,
     /// Whether the application has been told to stop calling `poll`.
     has_stopped_polling: bool,
-    /// Whether the application has made a call to the consumer's `poll` that [`Self::begins_to_poll`] has not reported
-    /// yet.
+    /// Whether the application has started a call to the consumer's `poll`, and [`Self::begins_to_poll`] has not yet
+    /// reported that call.
     has_called: bool,
 }
 
@@ -93,7 +94,7 @@ impl Application {
         self.doing = Doing::Polls { until: now + POLL_TIMEOUT };
     }
 
-    /// Returns whether the application has called the consumer's `poll` after the previous call of this method.
+    /// Returns whether the application has called the consumer's `poll` since this method was last called.
     pub fn begins_to_poll(&mut self) -> bool {
         std::mem::take(&mut self.has_called)
     }
@@ -118,7 +119,7 @@ impl Application {
         }
     }
 
-    /// Adds records that `poll` returns to those that the application has yet to process.
+    /// Adds the records that `poll` has returned to the application's unprocessed records.
     pub fn take(&mut self, portion: RecordRange) {
         self.work.add(portion);
     }
@@ -135,7 +136,8 @@ impl Application {
         false
     }
 
-    /// Returns when the polling thread finishes processing: at once, if worker threads process the records.
+    /// Returns the time at which the polling thread finishes processing the records. If worker threads process the
+    /// records, the polling thread finishes at once.
     fn works_until(&self, now: Time) -> Time {
         match self.processing.threads {
             0 => self.work.ends_at(now, self.processing.per_record),
@@ -143,8 +145,8 @@ impl Application {
         }
     }
 
-    /// Changes how the application processes records. The change also applies to polled records whose processing has
-    /// not started.
+    /// Changes how the application processes records. The change also applies to records that `poll` has already
+    /// returned, if their processing has not started.
     pub fn change(&mut self, processing: Processing, now: Time) {
         self.processing = processing;
         if let Doing::Works { .. } = self.doing {
@@ -156,7 +158,7 @@ impl Application {
         self.work.begin(now, self.processing.per_record, self.processing.threads.max(1) as usize);
     }
 
-    /// Returns the records that the application has finished processing since the last call of this method.
+    /// Returns the records that the application has finished processing since this method was last called.
     #[inline]
     pub fn done(&mut self, now: Time) -> Vec<RecordRange> {
         let threads = self.processing.threads.max(1) as usize;
@@ -175,14 +177,15 @@ impl Application {
         matches!(self.processing.commits, Commits::AfterWork | Commits::AfterWorkAsync)
     }
 
-    /// Returns the offset of the partition's first unprocessed record, if the application must not commit beyond that
-    /// offset.
+    /// Returns the offset of the partition's first unprocessed record, as a limit for the application's commits.
+    /// Returns `None` if the application's commits have no such limit.
     pub fn commits_up_to(&self, partition: TopicPartition) -> Option<Offset> {
         self.work.first_undone(partition).filter(|_| self.commits_when_done())
     }
 
-    /// Called when the application has processed its records, or when `poll` has returned none. Returns the commit mode
-    /// if the application commits now. Otherwise the application polls again.
+    /// Called when the application has processed its records, or when `poll` has returned no records. If the
+    /// application commits offsets now, returns how it commits. `None` means that the application polls again without
+    /// committing.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
         if std::mem::take(&mut self.owes_commit) {
             self.doing = Doing::Commits { works_then: false };

@@ -1,7 +1,7 @@
 //! A group member's back-off before it retries a coordinator request or FindCoordinator (KIP-580).
 //!
-//! 1. Within one call to `poll`, `commitSync` or `close`, the back-off doubles up to `retry.backoff.max.ms`. It ends
-//!    with that call.
+//! 1. Within one call to `poll`, `commitSync` or `close`, the back-off doubles up to `retry.backoff.max.ms`. The
+//!    back-off ends when that call returns.
 //! 2. The back-off after a failed heartbeat doubles until a heartbeat succeeds.
 //! 3. Before 3.7 there is no `retry.backoff.max.ms`, and every back-off is `retry.backoff.ms`.
 

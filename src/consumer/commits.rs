@@ -35,8 +35,8 @@ use crate::time::{Micros, Time};
 pub(super) struct AutoCommit {
     interval: Micros,
     due_at: Time,
-    /// The time at which the auto-commit timer was last updated. `poll` computes how long it may block from this time,
-    /// not from the current time.
+    /// The time at which the auto-commit timer was last updated. When `poll` computes how long it may block, it
+    /// measures from this time and not from the current time.
     seen_at: Time,
 }
 
@@ -50,7 +50,7 @@ impl AutoCommit {
         *self = AutoCommit::new(self.interval, now);
     }
 
-    /// Moves the next auto-commit earlier by the duration `by`.
+    /// Makes the next auto-commit happen earlier. The argument `by` says how much earlier.
     pub(super) fn advance(&mut self, by: Micros) {
         self.due_at = self.due_at - by;
     }
@@ -154,8 +154,8 @@ impl Consumer {
         true
     }
 
-    /// Updates the last seen leader epochs in the consumer's metadata from the offsets being committed, as
-    /// `commitAsync` does.
+    /// Takes the leader epochs of the offsets that are being committed, and records them as the last seen leader epochs
+    /// in the consumer's metadata. Kafka's `commitAsync` does the same.
     fn update_last_seen_epochs(
         &mut self,
         positions: &[(TopicPartition, Offset, Option<LeaderEpoch>)],
@@ -244,7 +244,7 @@ impl Consumer {
         }
     }
 
-    /// Fails the asynchronous commits that were waiting for a coordinator lookup that has failed.
+    /// Called when a coordinator lookup has failed. Fails the asynchronous commits that were waiting for that lookup.
     pub(super) fn fail_waiting_commits(&mut self, env: &mut Env<'_>) {
         for sent in self.member_mut().take_waiting_commits() {
             self.try_again(sent, CommitError::Disconnected, env);

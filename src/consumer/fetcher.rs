@@ -8,7 +8,7 @@
 //! 4. OFFSET_OUT_OF_RANGE from the leader resets the position according to `auto.offset.reset`, or is reported to the
 //!    application.
 //! 5. Any other error leaves the position unchanged, and triggers a metadata update if the leader may have changed. The
-//!    next fetch is sent at once: Kafka has only the metadata back-off here. A repeated error is noted only once.
+//!    next fetch is sent at once: Kafka has only the metadata back-off here. A repeated error is reported only once.
 //!
 //! A group member buffers the records until its application polls (`poll.rs`).
 //!
@@ -63,9 +63,9 @@ impl Consumer {
                 ReadReplica::From(_) | ReadReplica::Nobody => {}
                 ReadReplica::Unknown => unknown = true,
             }
-            // `read_replica` clears a preferred read replica that is missing from the consumer's metadata. Until the
-            // consumer refreshes its metadata, the leader keeps naming that replica and returns no records
-            // (KAFKA-14379).
+            // `read_replica` clears the preferred read replica if that replica is missing from the consumer's metadata.
+            // The consumer then fetches from the leader. Until the consumer refreshes its metadata, the leader keeps
+            // naming the same replica and returns no records (KAFKA-14379).
             unknown |= refreshes_metadata && had_preferred_replica && assigned.preferred_replica.is_none();
         }
         if unknown {
@@ -228,8 +228,8 @@ impl Consumer {
                 from = until.offset;
             }
         } else if let Some(next) = next.filter(|next| next.offset > position.offset) {
-            // The partition stays in the `Fetching` state and only its position changes, so its in-flight requests stay
-            // valid.
+            // Only the position changes, and the partition stays in the `Fetching` state. In-flight requests for the
+            // partition therefore stay valid.
             assigned.state = FetchState::Fetching(next);
             while let Some((batches, last)) = isolation.take_next(&mut fetched.records) {
                 let is_last = fetched.records.is_empty();
@@ -284,7 +284,8 @@ impl Consumer {
                     env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));
                 }
             }
-            // Retry without a metadata update. A broker that does not know the consumer's leader epoch will catch up.
+            // Retry without a metadata update. The broker does not know the consumer's leader epoch yet, but will learn
+            // it soon.
             KafkaError::UnknownLeaderEpoch | KafkaError::UnknownServerError => {}
             _ => {
                 if self.era.rules.preferred_replica.is_given_up() {

@@ -20,7 +20,8 @@ pub(super) struct Isolation {
 }
 
 impl Isolation {
-    /// Creates the filter of aborted and control batches for a Fetch response that lists these aborted transactions.
+    /// Creates a filter that removes aborted batches and control batches from a Fetch response. The argument is the
+    /// response's list of aborted transactions.
     pub fn new(level: IsolationLevel, mut aborted: Vec<AbortedTransaction>) -> Isolation {
         if level == IsolationLevel::ReadUncommitted {
             aborted.clear();
@@ -29,9 +30,9 @@ impl Isolation {
         Isolation { aborted, left_out: Vec::new() }
     }
 
-    /// Removes from the front of `batches` the consecutive batches that the application may see (possibly none). Also
-    /// removes the aborted or control batches that follow them. Returns the visible batches and the header of the last
-    /// removed batch.
+    /// Takes the next batches that the application may see from the front of `batches`, up to the first aborted or
+    /// control batch. There may be no such batches. Then drops the aborted and control batches that directly follow.
+    /// Returns the visible batches, and the header of the last batch that was taken or dropped.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
         let given = batches.iter().take_while(|batch| self.gives(batch)).count();
         let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();
@@ -82,8 +83,8 @@ mod tests {
         batch
     }
 
-    /// Returns the offsets of each group of consecutive batches that the application sees, with the consumer's position
-    /// after the group.
+    /// Returns one entry for each sequence of consecutive batches that the application sees. An entry has the offsets
+    /// of the batches, and the consumer's position after them.
     fn given(
         level: IsolationLevel,
         aborted: &[(i64, i64)],
@@ -106,7 +107,8 @@ mod tests {
     fn aborted_records_and_markers_are_left_out() {
         let (abort, commit) =
             (ControlRecord::Abort { coordinator_epoch: 0 }, ControlRecord::Commit { coordinator_epoch: 0 });
-        // Producers 7 and 8 interleave. Producer 7 aborts and then commits. Producer 9 is not transactional.
+        // The batches of producers 7 and 8 are interleaved. Producer 7 aborts one transaction and then commits another.
+        // Producer 9 is not transactional.
         let log = vec![
             at(0, 7, TRANSACTIONAL),
             at(1, 8, TRANSACTIONAL),

@@ -2,8 +2,8 @@
 //! the consumer reads. [`super::membership`] implements the group protocol, and `coordinator_client` sends its
 //! requests.
 //!
-//! 1. A member that subscribes to a pattern refreshes its metadata before it joins. It finds new topics then, or when
-//!    its metadata is `metadata.max.age.ms` old, and rejoins if there are any.
+//! 1. A member that subscribes to a pattern refreshes its metadata before it joins. It also refreshes metadata that is
+//!    `metadata.max.age.ms` old. If a refresh shows new topics that match the pattern, the member rejoins.
 //! 2. A consumer with a `group.id` and manually assigned partitions does not join the group. It uses the coordinator
 //!    only to fetch and commit offsets (rule `lone-coordinator`).
 //!
@@ -27,7 +27,8 @@ use crate::node::{Effect, Env, Input};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// How long `close` tries to commit, unless `request.timeout.ms` is shorter (`DEFAULT_CLOSE_TIMEOUT_MS`).
+/// The maximum time for which `close` tries to commit offsets (`DEFAULT_CLOSE_TIMEOUT_MS`). If `request.timeout.ms` is
+/// shorter, that setting is the limit.
 const CLOSE_TIMEOUT: Micros = Micros(30_000_000);
 
 /// The state that a consumer has when it uses a group.
@@ -38,7 +39,7 @@ pub struct Member {
     /// The application that polls this consumer.
     pub application: Application,
     pub(super) auto_commit: Option<AutoCommit>,
-    /// How much earlier than `auto.commit.interval.ms` the consumer's first auto-commit is due.
+    /// How much to shorten the wait for the consumer's first auto-commit, compared with `auto.commit.interval.ms`.
     commits_ahead: Micros,
     /// The progress of the commit that precedes a rejoin.
     pub(super) before_join: BeforeJoin,
@@ -81,7 +82,7 @@ pub(super) enum BeforeJoin {
 pub(super) enum RequestPurpose {
     /// A FindCoordinator, JoinGroup, SyncGroup, Heartbeat or LeaveGroup request.
     Membership(ApiKey),
-    /// An OffsetFetch request, with the group generation in which it was made.
+    /// An OffsetFetch request. The value is the group generation in which the consumer made the request.
     Positions(i32),
     /// An OffsetCommit request.
     Commit(PendingCommit),
@@ -131,8 +132,8 @@ pub struct Held {
     /// The fetched batches to return to the application. Empty if all batches in this range are aborted or control
     /// batches.
     pub(super) batches: Vec<RecordBatch>,
-    /// The consumer's position once all buffered batches are returned: after the last one, and after any aborted or
-    /// control batches that follow it.
+    /// The position that the consumer will have once all buffered batches have been returned. It is past the last
+    /// buffered batch, and past any aborted or control batches that follow that batch.
     pub(super) until: Position,
     /// Whether more batches from the same fetch are buffered after these.
     pub(super) has_more: bool,

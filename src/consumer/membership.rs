@@ -122,7 +122,8 @@ pub struct Membership {
     heartbeat_at: Time,
     session_ends_at: Time,
     poll_ends_at: Time,
-    /// How much earlier than `heartbeat.interval.ms` the member's first heartbeat after joining is due.
+    /// How much to shorten the wait for the member's first heartbeat after it joins, compared with
+    /// `heartbeat.interval.ms`.
     ahead: Micros,
     assigned: Vec<TopicPartition>,
     /// The partitions that the member owned before it started to rejoin.
@@ -172,8 +173,8 @@ impl Membership {
         }
     }
 
-    /// Starts the heartbeat timer at the consumer's creation time `now`, regardless of when the consumer joins its
-    /// group.
+    /// Starts the heartbeat timer. `now` is the time at which the consumer is created: the timer starts then,
+    /// regardless of when the consumer joins its group.
     pub fn made_at(self, now: Time) -> Membership {
         Membership { heartbeat_at: now + self.settings.heartbeat_interval, ..self }
     }
@@ -188,12 +189,14 @@ impl Membership {
         self.is_alone
     }
 
-    /// Moves the member's first heartbeat after joining earlier by the duration `by`.
+    /// Makes the member send its first heartbeat after joining earlier than usual. The argument `by` says how much
+    /// earlier.
     pub fn begin_ahead(&mut self, by: Micros) {
         self.ahead = by;
     }
 
-    /// Replaces the subscribed topics. If they differ, the member rejoins in a later `poll`.
+    /// Replaces the subscribed topics. If the new topics differ from the old ones, the member rejoins in a later
+    /// `poll`.
     pub fn subscribe(&mut self, topics: Vec<Topic>) {
         self.topics = topics;
     }
@@ -308,16 +311,16 @@ impl Membership {
             Ok(coordinator) => {
                 self.coordinator = Some(coordinator);
                 self.session_ends_at = now + self.settings.session_timeout;
-                // The heartbeat thread sleeps for one back-off whenever the coordinator is unknown. The application may
-                // commit offsets during that time.
+                // Whenever the coordinator is unknown, the heartbeat thread sleeps for one retry back-off. The
+                // application may commit offsets while that thread sleeps.
                 self.heartbeat_at = self.heartbeat_at.max(now + self.settings.retry_backoff);
             }
             Err(_) => self.not_before = now + self.settings.retry_backoff,
         }
     }
 
-    /// Applies the member's reaction `then` to a rejected offset commit. The reaction depends on the Kafka release
-    /// (rule `failed-commit`).
+    /// Handles a rejected offset commit. The argument `then` says how the member reacts, which depends on the Kafka
+    /// release (rule `failed-commit`).
     pub fn on_failed_commit(&mut self, then: Then, refused: Option<KafkaError>) {
         match then {
             Then::Nothing => {}
@@ -331,7 +334,8 @@ impl Membership {
         match api {
             ApiKey::FindCoordinator => self.finds_coordinator = false,
             ApiKey::JoinGroup | ApiKey::SyncGroup => self.waiting = Some(Waiting::Lost),
-            // The next heartbeat waits only for the back-off, not for the heartbeat interval (`failHeartbeat`).
+            // After a failed heartbeat, the member sends the next one after the retry back-off, without waiting for the
+            // heartbeat interval (`failHeartbeat`).
             ApiKey::Heartbeat => self.heartbeat_at = now + self.settings.retry_backoff,
             _ => {}
         }
@@ -359,8 +363,8 @@ impl Membership {
         request
     }
 
-    /// Whether auto-commit cannot succeed: the consumer does not know its coordinator, and in its Kafka release
-    /// auto-commit never sends FindCoordinator.
+    /// Returns whether auto-commit is bound to fail. This is the case if the consumer does not know its coordinator,
+    /// and runs a Kafka release in which auto-commit never sends FindCoordinator.
     pub fn never_commits(&self) -> bool {
         let rule = self.era.rules.lone_coordinator;
         self.is_alone && self.coordinator.is_none() && !rule.looks(false)

@@ -13,7 +13,7 @@ const TURN: i64 = 100;
 struct World {
     bench: Bench,
     members: Vec<Membership>,
-    /// For each member, whether it polls. A member that does not is busy processing records.
+    /// For each member, whether it is calling `poll`. A member that is not calling `poll` is busy processing records.
     polls: Vec<bool>,
     sent: BTreeMap<u32, (usize, ApiKey)>,
     topics: PartitionRacks,
@@ -120,7 +120,7 @@ impl World {
         }
     }
 
-    /// Asserts that no two polling members own the same partition.
+    /// Asserts that no partition is owned by two of the members that are still calling `poll`.
     fn check_owners(&self) {
         let polling = self.members.iter().zip(&self.polls).filter(|(_, polls)| **polls);
         let mut owned: Vec<TopicPartition> =

@@ -86,7 +86,8 @@ pub struct Consumer {
     processing: Processing,
     /// The group state, once the consumer has subscribed or, with a `group.id`, has been assigned partitions.
     member: Option<Box<Member>>,
-    /// How much earlier than their configured intervals a group member's first heartbeat and first auto-commit are due.
+    /// How much to shorten the wait for a group member's first heartbeat, and the wait for its first auto-commit,
+    /// compared with the configured intervals.
     ahead: (Micros, Micros),
 }
 
@@ -107,7 +108,8 @@ enum Purpose {
     Validation,
 }
 
-/// The maximum number of in-flight requests per connection. `KafkaConsumer`'s limit is too high to matter.
+/// The maximum number of in-flight requests per connection. The limit in `KafkaConsumer` is so high that it is never
+/// reached.
 const MAX_IN_FLIGHT: usize = 100;
 
 impl Consumer {
@@ -140,9 +142,9 @@ impl Consumer {
         }
     }
 
-    /// Shifts the consumer's periodic timers by the delays that `phase` returns, so that clients do not all act at the
-    /// same time. This applies to the metadata refresh and, once the consumer subscribes, to heartbeats and
-    /// auto-commits.
+    /// Shifts the consumer's periodic timers, so that clients do not all act at the same time. The function `phase`
+    /// returns the amount of each shift. The timers are those for the metadata refresh and, once the consumer
+    /// subscribes, for heartbeats and auto-commits.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
         let group = &self.config.group;
@@ -235,7 +237,7 @@ impl Consumer {
         }
     }
 
-    /// Handles `seek()`. An unassigned partition is ignored, whereas Kafka throws an exception.
+    /// Handles `seek()`. The simulator ignores a seek on an unassigned partition, whereas Kafka throws an exception.
     fn seek(&mut self, partition: TopicPartition, start: StartAt, env: &mut Env<'_>) {
         let leader = self.client.metadata.leader(partition).filter(|_| self.rule.tracks_epochs());
         let policy = self.config.auto_offset_reset;
@@ -246,9 +248,9 @@ impl Consumer {
         }
     }
 
-    /// Returns the leaders of the partitions whose fetch state satisfies the predicate `waits`, skipping partitions
-    /// that are in a retry back-off. Also returns when the next back-off ends. Requests a metadata update if a leader
-    /// is unknown.
+    /// Returns the leaders of the partitions whose fetch state satisfies the predicate `waits`. Partitions that are in
+    /// a retry back-off are skipped, and the function also returns the time at which the first of those back-offs ends.
+    /// If a partition's leader is unknown, the function requests a metadata update.
     fn find_targets(
         &mut self,
         waits: impl Fn(&FetchState) -> bool,
@@ -279,7 +281,8 @@ impl Consumer {
         (targets, retry_at)
     }
 
-    /// Schedules a retry, after the back-off, of a partition's failed ListOffsets or OffsetsForLeaderEpoch request.
+    /// Called when a partition's ListOffsets or OffsetsForLeaderEpoch request has failed. Schedules a retry after the
+    /// back-off.
     fn schedule_retry(&mut self, call: CallId, partition: TopicPartition, env: &mut Env<'_>) {
         let Some(assigned) =
             self.subscriptions.find(partition).filter(|assigned| assigned.asked == Some(call))

@@ -81,8 +81,8 @@ impl Consumer {
             self.member_mut().membership.on_metadata(&topics);
             self.topics_seen = self.client.metadata.version();
         }
-        // Kafka's `poll` validates positions only after the commit before a rejoin. That commit therefore still
-        // includes the partitions of a deleted topic.
+        // Kafka's `poll` validates positions only after it has made the offset commit that precedes a rejoin. That
+        // commit therefore still includes the partitions of a deleted topic.
         let is_synchronous = self.era.rules.commit_before_joining.is_synchronous();
         let member = self.member_mut();
         let commits_next = member.auto_commit.is_some() && member.membership.is_about_to_join(now);
@@ -107,8 +107,8 @@ impl Consumer {
         member.enqueue_membership_request(request);
     }
 
-    /// Runs one iteration of the loop inside `poll`. Returns when the next one is due, or `None` if `poll` has
-    /// returned.
+    /// Runs one iteration of the loop inside `poll`. Returns the time at which the next iteration is due, or `None` if
+    /// `poll` has returned to the application.
     fn poll_once(&mut self, until: Time, env: &mut Env<'_>) -> Option<Time> {
         if self.member_mut().application.begins_to_poll() {
             env.note(|| Note::Client(ClientNote::Polls));
@@ -193,8 +193,8 @@ impl Consumer {
         }
         let commits_first = member.auto_commit.is_some() && member.membership.is_about_to_join(env.now);
         if commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again) {
-            // The coordinator handles one request per connection at a time, so a further OffsetCommit request would
-            // only wait for the one in flight.
+            // The coordinator handles one request per connection at a time. A second OffsetCommit request would
+            // therefore only wait behind the request that is already in flight.
             let is_pending = meanwhile.commits_again && member.has_pending(Commit::BeforeJoin);
             let is_sent = is_pending || self.commit(Commit::BeforeJoin, env);
             if is_sent && meanwhile.commits_again {
@@ -212,14 +212,16 @@ impl Consumer {
             member.before_join = BeforeJoin::Open;
         }
         member.enqueue_membership_request(request);
-        // Until the commit can be retried, the member only looks for its coordinator.
+        // While the member waits to retry the offset commit that precedes its rejoin, it does nothing but look for its
+        // coordinator.
         let commits_again = member.before_join == BeforeJoin::Again && !member.membership.is_settled();
         self.apply_rebalance_events(env);
         commits_again && !meanwhile.reads
     }
 
-    /// Whether the member may join its group. A member with a pattern subscription first waits for a pending metadata
-    /// update, and rule `matching-topics` decides whether it requests one.
+    /// Returns whether the member may join its group now. A member with a pattern subscription first waits for any
+    /// pending metadata update. Whether the member itself requests such an update depends on the Kafka release (rule
+    /// `matching-topics`).
     fn knows_matching_topics(&mut self, env: &mut Env<'_>) -> bool {
         if !self.client.metadata.has_pattern() || !self.member_mut().membership.is_about_to_join(env.now) {
             return true;
@@ -239,7 +241,8 @@ impl Consumer {
         }
     }
 
-    /// Continues after the application has processed its records, or got none: commits if required, then polls again.
+    /// Continues the application's loop after it has processed the records from `poll`, or after `poll` returned no
+    /// records. The application commits if required, and then polls again.
     fn finish_work(&mut self, env: &mut Env<'_>) {
         self.report_processed(env);
         match self.member_mut().application.on_work_done(env.now) {
@@ -260,8 +263,9 @@ impl Consumer {
         member.commit_until = timeout.map_or(Time::NEVER, |timeout| now + timeout);
     }
 
-    /// Sends the commit of `commitSync` or `close` once its back-off is over and the coordinator is known. Returns when
-    /// to try again, or `None` if the commit was queued, was not needed, or has timed out.
+    /// Sends the offset commit that `commitSync` or `close` is waiting for, once the back-off is over and the
+    /// coordinator is known. Returns the time at which to try again. Returns `None` if the commit was queued, was not
+    /// needed, or has timed out.
     fn try_to_commit(&mut self, env: &mut Env<'_>) -> Option<Time> {
         let has_position =
             self.subscriptions.partitions.iter().any(|assigned| assigned.valid_position().is_some());
@@ -293,8 +297,8 @@ impl Consumer {
         None
     }
 
-    /// Before each `poll`, pauses the partitions that worker threads are processing and resumes the others, if the
-    /// application is configured to do so.
+    /// Runs before each `poll`, if the application is configured to pause busy partitions. Pauses the partitions whose
+    /// records worker threads are still processing, and resumes all other partitions.
     fn pause_busy_partitions(&mut self) {
         let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
         if !member.application.processing.pauses {

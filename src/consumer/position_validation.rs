@@ -27,8 +27,8 @@ use crate::time::Time;
 /// The first version of OffsetsForLeaderEpoch that clients have permission to use (KIP-320).
 const USABLE: i16 = 3;
 
-/// Whether a broker may support position validation. True if the broker is not connected, as its API versions are then
-/// unknown.
+/// Returns false only if the broker is known not to support position validation. A broker that is not connected gives
+/// true, because its API versions are unknown.
 pub(super) fn can_validate(client: &NetworkClient, node: NodeId) -> bool {
     !client.is_connected(node)
         || client.version(node, ApiKey::OffsetsForLeaderEpoch).is_some_and(|version| version >= USABLE)
@@ -74,8 +74,8 @@ impl Consumer {
         retry_at
     }
 
-    /// Accepts the positions of all partitions that `node` leads without validation, because that broker is too old to
-    /// support it.
+    /// Skips position validation for all partitions that `node` leads, and accepts their positions. Used when that
+    /// broker is too old to support the validation.
     fn skip_validation(&mut self, node: NodeId) {
         for assigned in &mut self.subscriptions.partitions {
             if let FetchState::AwaitValidation(position) = assigned.state

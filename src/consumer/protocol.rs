@@ -31,7 +31,8 @@ pub const VERSIONS: &[(Release, i16)] =
 enum Order {
     /// Encoded subscriptions and assignments list topics in the iteration order of Java's `HashMap`.
     OfMaps,
-    /// Subscriptions are sorted, so that equal ones have equal bytes (KAFKA-12898). Assignments use `HashMap` order.
+    /// The topics in an encoded subscription are sorted, so that equal subscriptions have equal bytes (KAFKA-12898).
+    /// Encoded assignments use the iteration order of Java's `HashMap`.
     Sorted,
     /// Encoded subscriptions are sorted. Encoded assignments list topics in the order in which they first appear in the
     /// assignor's result.
@@ -113,8 +114,8 @@ pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) 
 /// Decodes an assignment.
 ///
 /// # Errors
-/// Returns `Malformed` if the bytes are not a valid assignment. That includes the empty bytes that a member gets if the
-/// leader has omitted it.
+/// Returns `Malformed` if the bytes are not a valid assignment. Empty bytes are not valid either. A member receives
+/// empty bytes if the group leader has left that member out of the assignment.
 pub fn read_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
     let mut reader = Reader::new(bytes);
     if reader.int16()? < 0 {

@@ -116,7 +116,8 @@ impl AssignedPartition {
     /// Changes the fetch state. The response to a request that was made for the previous state is ignored.
     ///
     /// # Panics
-    /// If `state` awaits the validation of a position that is not the current one, or that has no leader epoch.
+    /// If `state` is waiting to validate a position, and that position is not the current position or has no leader
+    /// epoch.
     pub fn transition(&mut self, state: FetchState) {
         if let FetchState::AwaitValidation(position) = state {
             assert!(
@@ -150,7 +151,8 @@ impl AssignedPartition {
         }
     }
 
-    /// Moves the position to `start`. Returns false if that needs `auto.offset.reset` and the policy is `none`.
+    /// Moves the position to `start`. Returns false if the move depends on `auto.offset.reset` and that setting is
+    /// `none`.
     pub fn seek(
         &mut self,
         start: StartAt,
@@ -180,8 +182,8 @@ impl AssignedPartition {
         true
     }
 
-    /// Resets the position according to `auto.offset.reset`. With `none`, stops the partition and returns false, and
-    /// the caller must report an error to the application.
+    /// Resets the position according to `auto.offset.reset`. If that setting is `none`, the consumer stops reading the
+    /// partition and this function returns false. The caller must then report an error to the application.
     pub fn reset_by_policy(&mut self, policy: OffsetReset) -> bool {
         let from = self.position().map(|position| position.offset);
         let to = match policy {
@@ -237,8 +239,8 @@ impl Subscriptions {
         self.partitions.iter_mut().find(|assigned| assigned.partition == partition)
     }
 
-    /// Resets the count of consecutive disconnected fetches for every partition of a fetch that got a response, even an
-    /// empty one.
+    /// Called when a fetch gets a response, even an empty one. For every partition in the fetch, resets the count of
+    /// consecutive fetches that failed because of a disconnect.
     pub fn fetch_answered(&mut self, call: CallId) {
         for assigned in &mut self.partitions {
             if assigned.fetches.iter().any(|(fetch, _)| *fetch == call) {
@@ -248,7 +250,7 @@ impl Subscriptions {
     }
 
     /// Counts a fetch that failed because of a disconnect. If `gives_up` is true, also clears the preferred read
-    /// replicas of its partitions.
+    /// replica of each partition in that fetch.
     pub fn fetch_lost(&mut self, call: CallId, gives_up: bool) {
         for assigned in &mut self.partitions {
             let lost = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);
@@ -262,8 +264,8 @@ impl Subscriptions {
         }
     }
 
-    /// Moves a partition that returned records or an error to the end of the fetch order, so that full responses starve
-    /// no partition (`movePartitionToEnd`).
+    /// Moves a partition to the end of the fetch order after a fetch has returned records or an error for it
+    /// (`movePartitionToEnd`). This keeps other partitions from being starved when responses reach their size limit.
     pub fn move_to_end(&mut self, partition: TopicPartition) {
         if let Some(index) = self.partitions.iter().position(|assigned| assigned.partition == partition) {
             self.partitions[index..].rotate_left(1);

@@ -1,4 +1,4 @@
-//! Tests of a consumer against mock brokers, whose responses each test supplies.
+//! Tests of a consumer. The brokers are mocks, and each test supplies their responses.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
@@ -94,8 +94,8 @@ fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
     bench.answer(sent, FetchResponse::of(partitions));
 }
 
-/// Returns the partition, start offset and new position of each range of records that `poll` has returned after the
-/// previous call of this function.
+/// Returns the ranges of records that `poll` has returned since this function was last called. Each range has its
+/// partition, its start offset and the consumer's new position.
 fn polled(bench: &mut ConsumerBench) -> Vec<(i32, i64, i64)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Polled { partition, from, position, .. } => (partition.partition, from.0, position.0),
@@ -195,7 +195,7 @@ fn fetched_records_are_returned_at_once_and_advance_the_position() {
     assert_eq!((asked_for.last_fetched_epoch, sent.version), (None, 12));
     fetched(&mut bench, &sent, Vec::new());
     assert!(bench.delivered.is_empty());
-    // The first batch begins below the position, as after a seek into its middle.
+    // The first batch starts before the consumer's position, as it does after a seek into the middle of a batch.
     let sent = bench.take(ApiKey::Fetch);
     fetched(&mut bench, &sent, vec![batch(4, 3, 2), batch(7, 1, 2)]);
     let delivery = bench.delivered.pop_front();

@@ -1,4 +1,5 @@
-//! The records that `poll` has returned and the application has yet to process, in order, with one or more threads.
+//! The records that `poll` has returned and that the application has not processed yet. The application processes them
+//! in order, on one or more threads.
 //!
 //! A thread that finishes a record takes the next one immediately. With several threads, a later record can finish
 //! before an earlier one.
@@ -47,8 +48,8 @@ impl Work {
         }
     }
 
-    /// Returns the records whose processing has finished by `now`, in the order in which they finished, and starts the
-    /// next ones.
+    /// Returns the records whose processing has finished by `now`, in the order in which they finished. Also starts
+    /// processing the records that follow them.
     #[inline]
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<RecordRange> {
         let mut done: Vec<RecordRange> = Vec::new();

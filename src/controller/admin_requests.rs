@@ -29,8 +29,8 @@ use crate::messages::{Request, Response};
 pub(super) enum AdminStep {
     /// Start to handle the admin request.
     Begin(Request),
-    /// Check the result of the leader election for these partitions. Also holds the first error that the request hit
-    /// before the election, if any.
+    /// Check the result of the leader election for these partitions. The second field is the first error that occurred
+    /// for the request before the election, if any.
     Elected(Vec<TopicPartition>, Option<OperatorError>),
     /// Send the response to the admin request.
     Answer(Response),

@@ -31,8 +31,8 @@ pub(super) enum AlterPartitionStep {
     Begin(AlterPartitionRequest),
     /// Handle the results of writing the accepted ISR changes to ZooKeeper.
     Written(Answers, Vec<IsrChange>, BrokerId),
-    /// Handle the partition states that were read back from ZooKeeper, for the written partitions and for those with a
-    /// znode version mismatch.
+    /// Handle the partition states that were read back from ZooKeeper. The controller reads back each partition whose
+    /// write succeeded, or failed with a znode version mismatch.
     StatesRead(Answers, Vec<TopicPartition>, BrokerId, Vec<IsrChange>),
     /// Send the AlterPartition response.
     Answer(Answers),
@@ -117,7 +117,7 @@ impl KafkaController {
         let mut answers = Answers::new();
         let mut changes = Vec::new();
         for change in request.partitions {
-            // Kafka responds to a change for a deleted topic with UNKNOWN_TOPIC_ID.
+            // If an ISR change refers to a deleted topic, Kafka responds with UNKNOWN_TOPIC_ID.
             let current_id = self.context.topic_ids.get(&change.partition.topic);
             let is_current = change.topic_id.is_none_or(|id| Some(&id) == current_id);
             let held = self.context.leadership.get(&change.partition).filter(|_| is_current);
@@ -201,8 +201,8 @@ impl KafkaController {
         self.submit(reads, Step::AlterPartition(then), w);
     }
 
-    /// Returns the result of an ISR change that hit a znode version mismatch: success if ZooKeeper already has the
-    /// proposed state.
+    /// Returns the result of an ISR change whose write failed with a znode version mismatch. The change counts as
+    /// successful if ZooKeeper already has the proposed state.
     fn result_after_version_mismatch(
         &self,
         change: &IsrChange,

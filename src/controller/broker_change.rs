@@ -54,8 +54,9 @@ pub(super) enum BrokerStep {
     Failed(Vec<BrokerId>),
     /// Run `onReplicasBecomeOffline` for these replicas, after the failure of these brokers.
     BecomeOffline(Vec<PartitionAndReplica>, Vec<BrokerId>),
-    /// Send UpdateMetadata after a broker failure, unless the controller has already sent it while handling that
-    /// failure. Holds what the failure affected, and the partitions that needed a leader election.
+    /// Send UpdateMetadata after a broker failure, unless the controller has already sent UpdateMetadata while handling
+    /// that failure. The first field describes what the failure affected. The second lists the partitions that needed a
+    /// leader election.
     SendMetadataAfterFailure(Damage, Vec<TopicPartition>),
     /// Handle a broker's report of which of its replicas are in offline log directories.
     LogDirsAnswered {

@@ -42,10 +42,10 @@ pub(super) struct Work<'a, 'e> {
     pub env: &'a mut Env<'e>,
 }
 
-/// How the ZooKeeper operations that the controller submits together are grouped.
+/// Says whether ZooKeeper operations that the controller submits together run separately or as a multi.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Form {
-    /// The ZooKeeper operations succeed or fail independently.
+    /// Separate ZooKeeper operations, each of which succeeds or fails independently of the others.
     OneByOne,
     /// A ZooKeeper multi with the controller epoch check and one write. Only the write's result is returned.
     Guarded,
@@ -58,8 +58,8 @@ struct Submission {
     form: Form,
     ops: Vec<Op>,
     ticket: Ticket,
-    /// The indexes of the ZooKeeper operations that were sent in the request `ticket`. If the request is a retry in a
-    /// new session, these are only the operations that were retried.
+    /// The indexes of the ZooKeeper operations that were sent in the request with the id `ticket`. If that request is a
+    /// retry in a new session, the list has only the retried operations.
     asked: Vec<usize>,
     results: Vec<Option<Result<OpResult, ZkError>>>,
 }
@@ -95,7 +95,8 @@ impl PendingCall {
         PendingCall { submissions: vec![Submission::new(Form::Together, ops, w)], then }
     }
 
-    /// Submits ZooKeeper writes, each in a multi with the controller epoch check `guard` if there is one.
+    /// Submits ZooKeeper writes. If `guard`, a check of the controller epoch, is given, each write is sent in a multi
+    /// together with that check.
     pub fn writes(ops: Vec<Op>, guard: Option<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         let Some(guard) = guard else {
             return PendingCall::one_by_one(ops, then, w);
@@ -124,7 +125,8 @@ impl PendingCall {
 
     /// Returns the status of the pending ZooKeeper operations, with their results if all have completed.
     pub fn answers(&self) -> Answers {
-        // ZooKeeper responds in order, so if any result is still missing, the last one is. Search from the end.
+        // Search from the end of the list. ZooKeeper responds in order, so if any result is still missing, the last
+        // result is missing too.
         let results = || self.submissions.iter().rev().flat_map(|submission| submission.results.iter().rev());
         if results().any(Option::is_none) {
             return Answers::Open;

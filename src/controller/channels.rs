@@ -4,8 +4,8 @@
 //! 2. One request per broker is in flight. The next is sent when the response arrives.
 //! 3. If the connection is lost, or there is no response within `request.timeout.ms`, the request is resent after 100
 //!    ms on a new connection. This repeats until there is a response or the broker is no longer registered. A broker
-//!    may therefore process a request twice, and *a control request that arrives late is the first copy of a resent
-//!    one*.
+//!    may therefore process a request twice. *If a control request arrives late, it is the original of a request that
+//!    the controller has since resent*.
 //! 4. When a broker is removed, its queue is discarded.
 //!
 //! Left out: `reconnect.backoff.ms` (the controller sets it to 0).

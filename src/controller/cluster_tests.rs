@@ -12,7 +12,8 @@ use crate::zookeeper::session::{SessionEvent, SessionUser};
 use crate::zookeeper::znode::{self, ReplicaAssignment, ZnodeData};
 use std::sync::Arc;
 
-/// A minimal broker for a controller: it has a session, registers itself, and responds to control requests.
+/// A minimal broker that hosts a controller in tests. The broker has a ZooKeeper session, registers itself, and
+/// responds to control requests.
 struct Broker {
     id: BrokerId,
     session: Session,

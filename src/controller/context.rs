@@ -58,8 +58,8 @@ pub(super) struct ControllerContext {
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// The replica assignment of each partition.
     pub assignments: BTreeMap<TopicPartition, ReplicaAssignment>,
-    /// For partitions under reassignment, the outdated leader epoch that UpdateMetadata carries instead of the latest
-    /// one (rule `moving-epoch`).
+    /// For each partition that is being reassigned, an outdated leader epoch. UpdateMetadata requests carry this epoch
+    /// instead of the partition's latest leader epoch (rule `moving-epoch`).
     pub metadata_epochs: BTreeMap<TopicPartition, LeaderEpoch>,
     /// The leader and ISR of each partition. A partition without an entry has never had a leader.
     pub leadership: BTreeMap<TopicPartition, Leadership>,
@@ -181,7 +181,7 @@ impl ControllerContext {
         self.replica_states.get(&replica).copied().unwrap_or(ReplicaState::NonExistentReplica)
     }
 
-    /// The replicas of a topic that are in this state.
+    /// Returns those replicas of a topic that are in the given state.
     pub fn replicas_in(&self, topic: Topic, state: ReplicaState) -> Vec<PartitionAndReplica> {
         let of_topic = |replica: &PartitionAndReplica| replica.partition.topic == topic;
         self.replica_states

@@ -77,8 +77,8 @@ impl KafkaController {
     fn validate_shutdown(&self, request: &ControlledShutdownRequest) -> Result<(), KafkaError> {
         match (self.context.brokers.get(&request.broker), request.broker_epoch) {
             (None, None) => Err(KafkaError::BrokerNotAvailable),
-            // For an unregistered broker, Kafka's lookup of the broker epoch throws an exception, so the broker gets
-            // UNKNOWN_SERVER_ERROR instead of BROKER_NOT_AVAILABLE (KIP-380).
+            // If the requesting broker is not registered, Kafka throws an exception when it looks up the broker epoch.
+            // The broker therefore gets UNKNOWN_SERVER_ERROR instead of BROKER_NOT_AVAILABLE (KIP-380).
             (None, Some(_)) => Err(KafkaError::UnknownServerError),
             (Some(live), asked) => {
                 broker_epoch::validate_shutdown(self.era.rules.broker_epoch, live.epoch, asked)
@@ -86,7 +86,8 @@ impl KafkaController {
         }
     }
 
-    /// Returns the partitions with several replicas that the broker leads (`leads` is true) or follows (false).
+    /// If `leads` is true, returns the partitions that the broker leads. Otherwise returns the partitions that it
+    /// follows. Partitions with only one replica are omitted.
     fn shared_partitions(&self, broker: BrokerId, leads: bool) -> Vec<TopicPartition> {
         let holds = |partition: &TopicPartition| {
             let replicas = self.context.replicas(*partition);

@@ -71,7 +71,7 @@ pub(super) enum Elected {
 }
 
 impl Strategy {
-    /// Returns the reason to report in diagnostic events for a leadership change with this election strategy.
+    /// Returns the reason that diagnostic events give for a leadership change made with this election strategy.
     pub fn reason(self) -> LeadershipReason {
         match self {
             Strategy::Offline => LeadershipReason::Offline,
@@ -131,8 +131,8 @@ fn offline(on: &ElectionInput<'_>, rules: &Rules) -> Elected {
         .filter(|member| on.online.contains(member) || planted.elects_the_dead())
         .collect();
     let is_online = |replica: &&BrokerId| on.online.contains(replica);
-    // The leader is searched for among the assigned replicas, so an ISR member that is no longer assigned is never
-    // elected.
+    // The election looks for a leader among the assigned replicas. An ISR member that is no longer an assigned replica
+    // is therefore never elected.
     if let Some(leader) = on
         .assignment
         .iter()

@@ -36,7 +36,8 @@ pub(super) enum ElectorStep {
     Registered,
     /// Creating `/controller` failed. Check which broker holds it.
     RegistrationFailed,
-    /// Increment the controller epoch that was read after this broker created `/controller` (up to 2.0).
+    /// Increment the controller epoch. This broker has created `/controller` and then read the current epoch (up to
+    /// Kafka 2.0).
     EpochReadByHolder,
     /// Handle the result of incrementing `/controller_epoch` (up to 2.0).
     EpochRaised(ControllerEpoch),
@@ -46,7 +47,8 @@ pub(super) enum ElectorStep {
     EpochCreated,
     /// Handle the result of the multi that creates `/controller` and increments the epoch.
     Elected(ControllerEpoch),
-    /// The multi that creates `/controller` failed. Check whether an earlier attempt of this broker succeeded.
+    /// The ZooKeeper multi that creates `/controller` has failed. Check whether this broker has already created the
+    /// znode in an earlier attempt.
     ElectionFailed(ControllerEpoch),
     /// Resign as controller, because the ZooKeeper session has expired.
     Expire,

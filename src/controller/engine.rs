@@ -1,12 +1,12 @@
 //! The controller's event loop: it takes events from the queue, runs their steps, and waits for ZooKeeper in between.
 //!
 //! 1. [`KafkaController::advance`] runs until there is no work, or until the running event waits for ZooKeeper.
-//! 2. ZooKeeper's results go to the step that was named with the operations. Steps that it pushes run before the steps
-//!    that were already waiting.
+//! 2. Each submission of ZooKeeper operations names the step that handles their results. If that step pushes more
+//!    steps, they run before the steps that were already waiting.
 //! 3. When no step is left, the next event starts. A broker that is not the active controller rejects the events that
 //!    only the controller handles.
-//! 4. An event is aborted if another controller has been elected or the session has expired. Its request still gets a
-//!    response. Whether queued requests get one depends on rule `controller-session`.
+//! 4. An event is aborted if another controller has been elected or the session has expired. The request that caused
+//!    the event still gets a response. Whether queued requests get a response depends on rule `controller-session`.
 
 use super::admin_requests::AdminStep;
 use super::alter_partition::{self, AlterPartitionStep};
@@ -218,13 +218,14 @@ impl KafkaController {
         }
     }
 
-    /// Schedules steps of the running controller event to run next, in this order, before the steps that are already
-    /// waiting.
+    /// Schedules these steps of the running controller event. They run in the given order, before any steps that are
+    /// already scheduled.
     pub(super) fn next(&mut self, steps: Vec<Step>) {
         self.steps.extend(steps.into_iter().rev());
     }
 
-    /// Submits operations to ZooKeeper and runs `then` with the results, or immediately if `ops` is empty.
+    /// Submits the operations `ops` to ZooKeeper, and runs the step `then` when the results arrive. If `ops` is empty,
+    /// `then` runs immediately.
     pub(super) fn submit(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
         if ops.is_empty() {
             self.steps.push(then);
@@ -233,8 +234,8 @@ impl KafkaController {
         }
     }
 
-    /// Submits writes to ZooKeeper like `submit`, and adds the controller epoch check to each write in releases that
-    /// have it.
+    /// Submits writes to ZooKeeper, like `submit`. In releases that check the controller epoch on writes, adds that
+    /// check to each write.
     pub(super) fn write(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
         if ops.is_empty() {
             self.steps.push(then);
@@ -255,7 +256,8 @@ impl KafkaController {
                 controlled_shutdown::refuse_moved(reply_to, env)
             }
             Some(PendingResponse::AlterPartition(reply_to)) => match interrupted.map(PendingCall::then) {
-                // The ZooKeeper session has expired, so each pending ISR write fails with its own error.
+                // The ZooKeeper session has expired. The response reports a separate error for each partition whose ISR
+                // write was pending.
                 Some(Step::AlterPartition(AlterPartitionStep::Written(answers, ..))) => {
                     alter_partition::respond_to_interrupted_writes(reply_to, answers, env);
                 }
@@ -266,7 +268,8 @@ impl KafkaController {
         }
     }
 
-    /// Rejects the request of an event that is not handled, because this broker is not the active controller.
+    /// Responds with an error to the request that caused a controller event. Used when the event is skipped because
+    /// this broker is not the active controller.
     fn refuse(&self, event: &Event, env: &mut Env<'_>) {
         match event {
             Event::ControlledShutdown { reply_to, .. } => controlled_shutdown::refuse_moved(*reply_to, env),

@@ -11,8 +11,8 @@
 //! 5. Resume the previous controller's reassignments, topic deletions and preferred elections.
 //! 6. Check for leader imbalance after 5 seconds.
 //!
-//! Left out: up to 1.0, old ISR notifications are not deleted but handled with the next one. This makes no difference
-//! to the cluster, because the partition states are read anyway.
+//! Left out: up to 1.0, a new controller does not delete old ISR notifications, but handles them together with the next
+//! notification. This makes no difference to the cluster, because the controller reads the partition states anyway.
 
 use super::calls::{self, Work};
 use super::context::{Leadership, LiveBroker, PartitionAndReplica};
@@ -170,7 +170,8 @@ impl KafkaController {
         ]);
     }
 
-    /// Caches the assignments in a topic's znode, except for partitions that are known. Returns the new partitions.
+    /// Caches the replica assignments from a topic's znode, skipping partitions that the controller already knows.
+    /// Returns the new partitions.
     pub(super) fn load_assignments(
         &mut self,
         topic: Topic,

@@ -26,9 +26,9 @@
 //! | admin client requests               | `admin_requests`      |
 //!
 //! Left out: dynamic broker settings, features, delegation tokens. Where Kafka offers both an admin request and a znode
-//! for an operation, the znode is used here. Up to 1.0, `ZkClient` reads the children and sets the watch again as soon
-//! as it fires; here the event does that when it runs, as in Kafka from 1.1 on. Broker responses that change nothing
-//! are not queued as events.
+//! for an operation, the simulator uses the znode. Up to 1.0, `ZkClient` reads the children and sets the watch again as
+//! soon as the watch fires. The simulator does both when the event runs, as Kafka does from 1.1 on. Broker responses
+//! that change nothing are not queued as events.
 
 mod admin_requests;
 mod alter_partition;
@@ -105,7 +105,7 @@ pub struct KafkaController {
     /// Whether the controller watches the state znodes of partitions under reassignment (up to 2.6).
     watches_states: bool,
 
-    /// The broker that this one believes to be the controller (`activeControllerId`).
+    /// The broker that this broker believes to be the active controller (`activeControllerId`).
     active_controller: Option<BrokerId>,
     context: ControllerContext,
     channels: Channels,
@@ -174,8 +174,9 @@ enum Step {
 }
 
 impl KafkaController {
-    /// Creates a controller that has not run for election yet. `part` goes into its request ids (`CallId`), to
-    /// distinguish them from those of the broker's other components.
+    /// Creates a controller that has not taken part in a controller election yet. The argument `part` is included in
+    /// the controller's request ids (`CallId`), to distinguish them from the request ids of the broker's other
+    /// components.
     pub fn new(config: &BrokerConfig, era: &Era, node: NodeId, part: u8) -> KafkaController {
         // The node id is not needed: the controller reaches its own broker like any other, at the address in
         // `/brokers/ids`.
@@ -220,7 +221,8 @@ impl KafkaController {
         self.session_expired(session, env);
     }
 
-    /// Runs for election again, after the broker has a new ZooKeeper session and has registered again.
+    /// Takes part in the controller election again. Called after the broker has opened a new ZooKeeper session and has
+    /// registered itself again.
     pub fn on_new_session(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.new_session(session, env);
     }
@@ -297,8 +299,8 @@ impl KafkaController {
         self.on_timers(session, env);
     }
 
-    /// Shifts the periodic leader imbalance check by the delay that `phase` returns, so that periodic tasks do not all
-    /// run at the same time.
+    /// Shifts the periodic leader imbalance check, so that periodic tasks do not all run at the same time. The function
+    /// `phase` returns the amount of the shift.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let period = self.settings.imbalance_check_interval;
         if let Some(at) = &mut self.rebalance_at {

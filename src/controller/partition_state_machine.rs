@@ -16,8 +16,8 @@
 //! The batched requests are sent when all partitions have been handled. Up to 1.0, these round trips are made for one
 //! partition at a time (rule `controller-round-trips`).
 //!
-//! Left out: up to 1.0, a rejected write counts as successful if the znode already has exactly the new data, because an
-//! earlier attempt succeeded. Here the election is repeated, as in Kafka from 1.1 on.
+//! Left out: up to 1.0, a rejected write counts as successful if the znode already has exactly the new data, because
+//! that shows that an earlier attempt succeeded. The simulator repeats the election instead, as Kafka does from 1.1 on.
 
 use super::calls::{self, Work};
 use super::context::Leadership;
@@ -153,7 +153,8 @@ impl KafkaController {
         }
     }
 
-    /// Builds the read of a partition's state znode. It sets a watch if a reassignment waits for an ISR change.
+    /// Builds the ZooKeeper operation that reads a partition's state znode. The operation sets a watch if a
+    /// reassignment is waiting for an ISR change.
     pub(super) fn read_state(&self, partition: TopicPartition) -> Op {
         let watch = self.watches_states && self.context.being_reassigned.contains_key(&partition);
         calls::get(znode::state_path(partition), watch)
@@ -191,7 +192,8 @@ impl KafkaController {
         }
     }
 
-    /// Parses a partition state read for an update. Fails if the znode is missing or a newer controller has written it.
+    /// Parses a partition state that the controller has read in order to update it. Fails if the znode is missing, or
+    /// if a newer controller has written the znode.
     pub(super) fn state_to_change(
         &self,
         read: &Result<OpResult, ZkError>,
@@ -210,7 +212,8 @@ impl KafkaController {
         }
     }
 
-    /// Returns `unclean.leader.election.enable` from the topic configuration in `read`, or else this broker's default.
+    /// Returns `unclean.leader.election.enable` for a topic. `read` is the result of reading the topic's configuration.
+    /// If the topic does not set the value, this broker's default is returned.
     pub(super) fn allows_unclean(&self, read: &Result<OpResult, ZkError>) -> bool {
         const SETTING: &str = "unclean.leader.election.enable";
         let own = match calls::data(read) {

@@ -4,9 +4,10 @@
 //! 1. When `/admin/preferred_replica_election` is created, elect the first assigned replica of each listed partition if
 //!    it is live and in the ISR. Then delete the znode and watch for the next one.
 //! 2. The automatic check runs 5 seconds after the controller's election, and then every
-//!    `leader.imbalance.check.interval.seconds`. If other brokers lead more than
-//!    `leader.imbalance.per.broker.percentage` of the partitions that prefer a broker, that broker is elected for them.
-//!    Some releases skip the check during a reassignment (rule `rebalance-while-moving`).
+//!    `leader.imbalance.check.interval.seconds`. For each broker, it looks at the partitions whose preferred replica is
+//!    on that broker. If other brokers lead more than `leader.imbalance.per.broker.percentage` of these partitions, the
+//!    preferred replica is elected for them. Some releases skip the check during a reassignment (rule
+//!    `rebalance-while-moving`).
 //!
 //! Left out: before 2.6, Kafka also tries partitions whose preferred replica cannot be elected, and those elections
 //! fail. Here such partitions are skipped in all releases, with the same result.
@@ -134,7 +135,8 @@ fn elect_preferred(partitions: Vec<TopicPartition>) -> Step {
     Step::Partitions(PartitionStep::Change(partitions, PartitionState::OnlinePartition, strategy))
 }
 
-/// Returns whether `elsewhere`, the partitions that other brokers lead, is more than `percentage` percent of `total`.
+/// Returns whether `elsewhere` is more than `percentage` percent of `total`. `elsewhere` counts the partitions that are
+/// led by a broker other than the preferred one.
 fn is_imbalanced(elsewhere: usize, total: usize, percentage: u32) -> bool {
     elsewhere * 100 > total * percentage as usize
 }

@@ -12,7 +12,8 @@
 //!   the leader epoch again. Stop and delete the old replicas, which removes them from the ISR. Write the target to the
 //!   topic's znode, remove the partition from `/admin/reassign_partitions`, and send UpdateMetadata to every broker.
 //!
-//! A reassignment from [1,2] to [2,3] takes three leader epochs: phase A, the new leader, and the ISR without 1.
+//! A reassignment from [1,2] to [2,3] bumps the leader epoch three times: in phase A, when the new leader is elected,
+//! and when broker 1 is removed from the ISR.
 //!
 //! From 2.4 on, a reassignment that neither adds nor removes a replica, such as a cancellation, completes immediately,
 //! regardless of the ISR.
@@ -44,7 +45,7 @@ pub(super) enum ReassignmentStep {
     Read(bool),
     /// Start to reassign this partition to these replicas (`onPartitionReassignment`).
     Begin(TopicPartition, Vec<BrokerId>),
-    /// Write the combined old and new replicas to the topic's znode, if that changes the znode.
+    /// Write the combined old and new replicas to the topic's znode, unless the znode already has that assignment.
     Record(ActiveReassignment),
     /// Handle the result of writing the old and new replicas of a reassignment to the topic's znode.
     Recorded(ActiveReassignment),
@@ -67,9 +68,10 @@ pub(super) enum ReassignmentStep {
     WriteTarget(ActiveReassignment),
     /// Handle the result of writing the target replicas.
     TargetWritten(ActiveReassignment),
-    /// Read `/admin/reassign_partitions` to remove this partition, whose reassignment has completed or failed.
+    /// Read `/admin/reassign_partitions` in order to remove this partition from it. The partition's reassignment has
+    /// completed or failed.
     Remove(TopicPartition),
-    /// Write `/admin/reassign_partitions` back without this partition, or delete it if it is then empty.
+    /// Remove this partition from `/admin/reassign_partitions`. Delete the znode if no partitions remain in it.
     RemoveRead(TopicPartition),
     /// Set the watch for the next reassignment, after the znode was deleted.
     WatchAgain,
@@ -431,7 +433,8 @@ fn stop_replicas(partition: TopicPartition, brokers: Vec<BrokerId>) -> Vec<Step>
     states.into_iter().map(change).collect()
 }
 
-/// Returns whether the ISR in the partition state that was read contains all of `target`.
+/// Returns whether all replicas in `target` are in the ISR, according to the partition state that was read from
+/// ZooKeeper.
 fn in_sync(target: &[BrokerId], read: &Result<OpResult, ZkError>) -> bool {
     match calls::data(read) {
         Some((ZnodeData::PartitionState(state), _)) => {

@@ -48,7 +48,7 @@ pub(super) enum ReplicaStep {
     GoOffline(BrokerId, Vec<TopicPartition>),
     /// Start to remove a broker from the ISR of these partitions, by reading their states.
     LeaveIsr(BrokerId, Vec<TopicPartition>),
-    /// Handle the partition states that were read for the ISR removal.
+    /// Handle the partition states that were read from ZooKeeper in order to remove the broker from the ISRs.
     StatesRead(BrokerId, Vec<TopicPartition>),
     /// Write the new ISRs to ZooKeeper. Each update has a flag that is true if the controller first had to read the
     /// topic's configuration.

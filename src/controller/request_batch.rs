@@ -6,8 +6,8 @@
 //!    StopReplica requests. A broker therefore learns of a new leader from LeaderAndIsr before it does from
 //!    UpdateMetadata. Metadata that must arrive first, such as a new broker, is sent in an earlier batch.
 //!
-//! Left out: the *empty* StopReplica that Kafka sends before other ones up to 2.2, and offline replicas in
-//! UpdateMetadata.
+//! Left out: the *empty* StopReplica request that Kafka up to 2.2 sends before the other StopReplica requests, and the
+//! list of offline replicas in UpdateMetadata.
 
 use super::KafkaController;
 use super::calls::Work;
@@ -21,7 +21,8 @@ use crate::zookeeper::znode::ReplicaAssignment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// `LeaderAndIsr.LeaderDuringDelete`: the leader, in metadata, of a partition that is being deleted.
+/// `LeaderAndIsr.LeaderDuringDelete`: the special leader id that the metadata shows for a partition that is being
+/// deleted.
 const LEADER_DURING_DELETE: BrokerId = BrokerId(-2);
 /// `LeaderAndIsr.EpochDuringDelete`: the special leader epoch in a StopReplica request for a topic deletion. Brokers
 /// accept it whatever their current leader epoch is (KIP-570).

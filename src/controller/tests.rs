@@ -16,7 +16,7 @@ use std::sync::Arc;
 const ERAS: [&str; 9] = ["0.10.2", "0.11.0", "1.0", "1.1", "2.0", "2.2", "2.3", "2.8", "3.3"];
 const REPLY: ReplyTo = ReplyTo { connection: ConnectionId(1), ordinal: 0 };
 
-/// The APIs that were sent to a broker, in order.
+/// Returns the API of each request that was sent to a broker, in order.
 fn apis(rig: &Rig, broker: i32) -> Vec<&'static str> {
     let to = |(sent, _, _): &&(BrokerId, _, _)| sent.0 == broker;
     rig.sent.iter().filter(to).map(|(_, _, request)| request.api().name()).collect()
@@ -215,8 +215,8 @@ fn an_isr_change_between_read_and_write_makes_the_election_retry() {
         let mut rig = rig.started();
         rig.unregister(2);
         rig.until("t-0 OnlinePartition -> OfflinePartition");
-        // ZooKeeper has already executed the controller's read. The old leader's last ISR change comes before the
-        // controller's write.
+        // ZooKeeper has already executed the controller's read of the partition state. The old leader now changes the
+        // ISR one last time, before the controller writes the new state.
         let Some(Delivery::Answer(..)) = rig.zk.deliveries.front() else { panic!("it waits") };
         rig.found("t-0", 2, 0, &[2, 4]);
         rig.settle();
@@ -347,8 +347,8 @@ fn preferred_leaders_by_znode() {
         assert_eq!(rig.state("t-1"), already, "{era}");
         assert_eq!(rig.state("t-2"), "3 e5 [3] c0", "{era}: the preferred replica is not in the ISR");
         assert_eq!(rig.zk.get(znode::PREFERRED_REPLICA_ELECTION), None, "{era}");
-        // The controller also handles the next election request. The leader has added the preferred replica to the ISR
-        // by then.
+        // The controller also handles a second request for a preferred leader election. Before that request, the leader
+        // has added the preferred replica to the ISR.
         rig.found("t-2", 3, 5, &[3, 2]);
         elect_preferred(&mut rig, &["t-2"]);
         assert_eq!(rig.state("t-2"), "2 e6 [3, 2] c1", "{era}");
@@ -539,8 +539,8 @@ fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
         rig.zk.put("/brokers/topics/t/partitions/0/state", ZnodeData::PartitionState(state));
         let answer = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(answer.map(|altered| altered.zk_version), expected, "{value}");
-        // The controller rejects an ISR change with a stale znode version if it differs from the state in ZooKeeper.
-        // This does not depend on the rule `own-isr-write`.
+        // The controller rejects an ISR change that has a stale znode version and proposes a different state than
+        // ZooKeeper has. This holds in all releases, whatever the value of the rule `own-isr-write`.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
         assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
     }

@@ -266,7 +266,8 @@ impl KafkaController {
         self.next(steps);
     }
 
-    /// Deletes the children one at a time and then the znode. A controller failure in between leaves a partial topic.
+    /// Deletes a znode's children one at a time, and then the znode itself. If the controller fails partway through,
+    /// the topic's znodes are left partly deleted.
     fn delete_tree(&mut self, path: Path, listed: &Result<OpResult, ZkError>) {
         let children = calls::children(listed).iter();
         let mut steps: Vec<_> =

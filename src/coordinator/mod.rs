@@ -54,7 +54,7 @@ pub struct Requester {
 /// Records that a coordinator needs appended to a partition of its internal topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Store {
-    /// The id of this append, with which the broker reports its result to the coordinator.
+    /// The id of this append. The broker uses the id when it reports the result of the append to the coordinator.
     pub ticket: u64,
     /// The partition to append to.
     pub partition: TopicPartition,

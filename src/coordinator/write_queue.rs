@@ -3,7 +3,8 @@
 use super::Store;
 use std::collections::BTreeMap;
 
-/// The writes of one coordinator. Each has an `Operation`: what the coordinator must do when the write completes.
+/// A coordinator's pending writes to its internal topic. Each write has an `Operation`, which says what the coordinator
+/// must do when the write completes.
 #[derive(Clone, Debug)]
 pub(crate) struct WriteQueue<Operation> {
     /// The coordinator's writes that have not been passed to the broker for appending yet.

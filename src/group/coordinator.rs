@@ -35,14 +35,15 @@ pub use crate::coordinator::{Requester, Store};
 /// What the group coordinator does when an append to `__consumer_offsets` completes.
 #[derive(Clone, Debug)]
 pub(super) enum OnAppend {
-    /// Sends the leader's assignment for this generation to the members.
+    /// When the append completes, the coordinator sends the group leader's assignment for this generation to the
+    /// members.
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },
     /// Nothing happens when the append completes. Used for the record of an empty group, and for tombstones.
     Nothing,
     /// Responds to a static member that rejoined with a new member id. If the append failed, restores the old id.
     StaticRejoin(StaticRejoin),
-    /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit. `refused`
-    /// has the request's rejected partitions, each with its error.
+    /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit. The field
+    /// `refused` lists the partitions of the request that were rejected, each with its error.
     Commit {
         requester: Requester,
         offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
@@ -62,9 +63,10 @@ pub struct GroupCoordinator {
     topic: Topic,
     /// The number of partitions of `__consumer_offsets`.
     pub(super) partitions: i32,
-    /// When the broker must read the `__consumer_offsets` partitions that the coordinator is waiting to load.
+    /// The time at which the broker must read the `__consumer_offsets` partitions that the coordinator has not loaded
+    /// yet.
     pub(super) load_at: Option<Time>,
-    /// The start time of the broker, from which the checks for expired offsets are scheduled.
+    /// The start time of the broker. The periodic checks for expired offsets are scheduled relative to this time.
     pub(super) started: Time,
     /// The time of the next check for expired offsets and groups, if the coordinator has any groups.
     pub(super) next_cleanup_at: Option<Time>,
@@ -391,7 +393,8 @@ impl Group {
         }
     }
 
-    /// Sets the join timeout of a new member that waits for its first generation (rule `new-member`).
+    /// Starts the join timeout of a new member that is waiting for its first rebalance to complete. Whether this
+    /// timeout applies depends on the Kafka release (rule `new-member`).
     pub(super) fn start_join_timeout(&mut self, id: &str, context: &GroupContext<'_, '_>) {
         let expires = context.era.rules.new_member.expires_while_joining();
         if let Some(member) = self.member_mut(id) {
@@ -421,8 +424,8 @@ impl Group {
         let is_due = |member: &&Member| member.expires_at.is_some_and(|at| at <= now);
         let due: Vec<Name> = self.members.iter().filter(is_due).map(|member| member.id.clone()).collect();
         for id in due {
-            // Removing an earlier member in this loop may have started a new generation, which removes members or
-            // restarts their sessions.
+            // Look the member up again. Removing an earlier member in this loop may have started a new generation, and
+            // that can remove other members or restart their sessions.
             let Some(member) = self.member_mut(&id) else { continue };
             if member.expires_at.is_none_or(|at| at > now) {
                 continue;

@@ -3,8 +3,8 @@
 //! 1. The coordinator checks all its groups every `offsets.retention.check.interval.ms`, counted from the start of the
 //!    broker. Offsets expire by the rule `offset-expiry`. An offset with a pending commit does not expire.
 //! 2. The same check removes each group that has neither members nor offsets.
-//! 3. The offsets of a topic are removed when the controller reports that the topic is deleted. So are its pending
-//!    offsets, including those of open transactions (rule `deleted-offsets`).
+//! 3. The offsets of a topic are removed when the controller reports that the topic is deleted. The topic's pending
+//!    offsets are removed too, including those of open transactions (rule `deleted-offsets`).
 //!
 //! Each removal is written as a tombstone, and the coordinator does not wait for the append. If a tombstone is lost,
 //! the record is loaded again later, and the next check writes the tombstone again.
@@ -23,13 +23,14 @@ use crate::rules::offset_expiry::{Runs, Users};
 use crate::time::{Micros, Time, Timestamp};
 
 impl GroupCoordinator {
-    /// Records the start time of the broker, from which the checks for expired offsets are scheduled.
+    /// Records the start time of the broker. The periodic checks for expired offsets are scheduled relative to that
+    /// time.
     pub fn start(&mut self, now: Time) {
         self.started = now;
     }
 
-    /// Schedules the next check for expired offsets, unless one is scheduled. A coordinator without groups schedules
-    /// none.
+    /// Schedules the next check for expired offsets. Does nothing if a check is already scheduled, or if the
+    /// coordinator has no groups.
     pub(super) fn schedule_cleanup(&mut self, now: Time) {
         let interval = self.cleanup_interval();
         self.next_cleanup_at.get_or_insert(now.next_in_step(self.started, interval));
@@ -39,8 +40,8 @@ impl GroupCoordinator {
         self.config.offsets_retention_check_interval.max(Micros(1))
     }
 
-    /// Moves the periodic check for expired offsets to another point in its interval, so that the broker's periodic
-    /// tasks do not all run at the same time.
+    /// Shifts the schedule of the periodic check for expired offsets, so that the broker's periodic tasks do not all
+    /// run at the same time.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.started = Time(phase(Periodic::OffsetExpiry, self.cleanup_interval()).0);
         if self.next_cleanup_at.take().is_some() {
@@ -160,7 +161,8 @@ impl Group {
         expires <= now && !self.is_pending(partition)
     }
 
-    /// Whether a commit for a partition waits for replication or for the end of its transaction.
+    /// Whether the partition has an offset commit that is still waiting to be replicated, or whose transaction has not
+    /// ended yet.
     fn is_pending(&self, partition: TopicPartition) -> bool {
         self.pending_commits.contains_key(&partition) || self.is_unstable(partition)
     }

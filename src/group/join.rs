@@ -26,13 +26,14 @@ use crate::rules::static_rejoin::{Phase, Rejoin};
 use crate::time::Micros;
 use bytes::Bytes;
 
-/// How long a new member may wait for its first generation (`NewMemberJoinTimeoutMs`).
+/// How long a new member may wait for its first rebalance to complete (`NewMemberJoinTimeoutMs`).
 pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Micros = Micros::from_millis(5 * 60 * 1000);
 
 /// The length of the dash and the UUID at the end of a member id.
 const MEMBER_ID_SUFFIX: usize = 37;
 
-/// A static member that has rejoined with a new member id, and its previous state, in case the append fails.
+/// A static member that has rejoined with a new member id. Includes the member's previous state, which is restored if
+/// the append to `__consumer_offsets` fails.
 #[derive(Clone, Debug)]
 pub(super) struct StaticRejoin {
     old: Name,
@@ -272,8 +273,8 @@ impl Group {
         }
     }
 
-    /// Completes the rejoin of a static member. If the append failed, the member's old id and timeouts are restored,
-    /// but it keeps its new subscription: Kafka reads the old subscription only after overwriting it.
+    /// Completes the rejoin of a static member. If the append to the log failed, the member's old id and timeouts are
+    /// restored. The member keeps its new subscription, because Kafka overwrites the old subscription before saving it.
     pub(super) fn complete_static_rejoin(
         &mut self,
         rejoined: StaticRejoin,

@@ -122,7 +122,8 @@ impl GroupCoordinator {
         self.partitions = partitions;
     }
 
-    /// Starts to load a partition that this broker has become the leader of. Does nothing if it is already owned.
+    /// Starts to load a partition that this broker has become the leader of. Does nothing if the coordinator already
+    /// owns the partition.
     pub fn on_election(&mut self, partition: i32, now: Time) {
         if self.owned.start_loading(partition, ()) {
             self.schedule_next_load(now);
@@ -136,8 +137,8 @@ impl GroupCoordinator {
         Some(TopicPartition { topic: self.topic(), partition })
     }
 
-    /// Returns whether the group coordinator's background thread, which loads partitions and expires offsets, is stuck
-    /// loading a partition forever.
+    /// Returns whether the group coordinator's background thread is stuck forever in loading a partition. This is the
+    /// thread that loads partitions and expires offsets.
     pub(super) fn is_stuck(&self) -> bool {
         self.owned.states().any(|state| state == LoadState::Stuck)
     }
@@ -146,8 +147,9 @@ impl GroupCoordinator {
         self.load_at = self.to_load().map(|_| now);
     }
 
-    /// Loads groups and offsets from the batches that the broker read. A malformed record ends the loading. The
-    /// coordinator then serves the partition without the groups and offsets that it has not added yet.
+    /// Loads groups and offsets from the batches that the broker has read. A malformed record ends the loading. The
+    /// coordinator then serves the partition anyway, but lacks the groups and offsets that it had not yet added to its
+    /// cache.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
         let is_stuck = reading.end == End::Never;
         self.owned.transition(partition, if is_stuck { LoadState::Stuck } else { LoadState::Active });
@@ -165,7 +167,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// Adds the loaded groups to the cache, except those that it already has.
+    /// Adds the loaded groups to the coordinator's cache. Groups that are already in the cache are skipped.
     fn add_loaded_groups(&mut self, loaded: &Loaded, env: &mut Env<'_>) -> Result<(), Malformed> {
         let mut groups: BTreeMap<Name, Group> = BTreeMap::new();
         for (name, value) in &loaded.groups {
@@ -196,7 +198,8 @@ impl GroupCoordinator {
             let (generation, members, offsets) = (group.generation, members.len(), group.offsets.len());
             context.note(group, || GroupNote::Loaded { generation, members, offsets });
         }
-        // If a group has a tombstone and no offsets but is in the cache, Kafka throws, which ends the loading.
+        // Kafka throws an exception if the log has a tombstone and no offsets for a group that is already in the cache.
+        // The exception ends the loading.
         let has_offsets = |name: &Name| loaded.offsets.keys().any(|(group, _)| group == name);
         let is_wrong = |name: &Name| self.groups.contains_key(name) && !has_offsets(name);
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
@@ -220,8 +223,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Returns the offset up to which the coordinator loads a partition: the high watermark or the log end offset,
-    /// depending on the release (rule `loaded-offsets`).
+    /// Returns the offset at which the coordinator stops loading a partition. Depending on the release, this is the
+    /// high watermark or the log end offset (rule `loaded-offsets`).
     pub fn end_of_loading(&self, high_watermark: Offset, log_end: Offset) -> Offset {
         self.era.rules.loaded_offsets.end(high_watermark, log_end)
     }

@@ -62,9 +62,10 @@ pub struct Member {
     pub joins: Option<Requester>,
     /// The member's SyncGroup request that waits for a response.
     pub syncs: Option<Requester>,
-    /// Whether the member is waiting for its first generation.
+    /// Whether the member is new and is waiting for its first rebalance to complete.
     pub is_new: bool,
-    /// When the member's session expires without a heartbeat. A member that waits for a rebalance is not removed.
+    /// The time at which the member's session expires, unless a heartbeat arrives first. A member that is waiting for a
+    /// rebalance is not removed when its session expires.
     pub expires_at: Option<Time>,
 }
 
@@ -89,8 +90,9 @@ pub enum DelayedJoin {
         /// The latest time at which the wait ends.
         at: Time,
     },
-    /// A group that was empty always waits, so that consumers that start together join the same generation
-    /// (`InitialDelayedJoin`, KIP-134). The wait is extended if a new member joins during it.
+    /// The wait of a group that was empty (`InitialDelayedJoin`, KIP-134). Such a group always waits for the initial
+    /// rebalance delay, so that consumers that start together join the same generation. The wait is extended if a new
+    /// member joins during it.
     Initial {
         /// The time at which the current initial rebalance delay ends.
         at: Time,
@@ -119,8 +121,8 @@ pub struct CommittedRecord {
     pub committed: OffsetAndMetadata,
 }
 
-/// How many recent changes to committed offsets a group remembers. A broker usually makes fewer changes while it
-/// handles one event.
+/// The number of recent changes to committed offsets that a group keeps a list of. While a broker handles one event, it
+/// usually makes fewer changes than this limit.
 const RECENT: usize = 64;
 
 /// Counts the changes to a group's members and offsets, so that the simulator can skip state that has not changed.
@@ -144,8 +146,8 @@ impl Changes {
         self.recent.push_back(partition);
     }
 
-    /// Returns the partitions whose committed offset changed after the group's first `offsets` offset changes. Returns
-    /// `None` if the group does not remember all of those later changes.
+    /// Returns the partitions whose committed offset has changed since the group's count of offset changes was
+    /// `offsets`. Returns `None` if the group no longer has a record of all changes since then.
     pub fn since(&self, offsets: u64) -> Option<impl Iterator<Item = TopicPartition> + '_> {
         let count = usize::try_from(self.offsets.checked_sub(offsets)?).ok()?;
         Some(self.recent.range(self.recent.len().checked_sub(count)?..).copied())
@@ -176,9 +178,10 @@ pub struct Group {
     pub pending: BTreeMap<Name, Time>,
     /// The members of this generation that have not sent SyncGroup yet.
     pub pending_sync: BTreeSet<Name>,
-    /// When the members that have not sent SyncGroup are removed (rule `sync-timeout`).
+    /// The deadline for SyncGroup. Members that have not sent SyncGroup by this time are removed from the group (rule
+    /// `sync-timeout`).
     pub sync_expires_at: Option<Time>,
-    /// The wait for members to join. It is set only in PreparingRebalance.
+    /// The coordinator's wait for members to join. This field is set only in the state PreparingRebalance.
     pub join: Option<DelayedJoin>,
     /// Whether a new member has joined during the initial rebalance delay.
     pub new_member_added: bool,
@@ -191,8 +194,8 @@ pub struct Group {
     /// The topics that this generation's members subscribe to. `None` if the protocol type is not `consumer`, or a
     /// subscription cannot be parsed.
     pub subscribed: Option<BTreeSet<Topic>>,
-    /// Members that were removed for not rejoining in time, with the times at which their sessions still expire (rule
-    /// `late-member`).
+    /// Members that were removed from the group because they did not rejoin in time. Their session timers keep running,
+    /// and each member has the time at which its session expires (rule `late-member`).
     pub put_out: BTreeMap<Name, Time>,
     /// Counters that increase whenever the group's members, assignments or committed offsets change.
     pub changes: Changes,
@@ -253,7 +256,8 @@ impl Group {
             .map(|member| member.id.clone())
     }
 
-    /// Returns whether this `group.instance.id` belongs to a different member id (`isStaticMemberFenced`).
+    /// Returns whether this `group.instance.id` belongs to a member id other than the given one
+    /// (`isStaticMemberFenced`).
     pub fn is_fenced(&self, id: &str, instance: Option<&Name>) -> bool {
         self.static_member(instance).is_some_and(|current| *current != *id)
     }
@@ -286,8 +290,8 @@ impl Group {
         Some(removed)
     }
 
-    /// Makes a member that has rejoined the group leader, if the current leader has not rejoined
-    /// (`maybeElectNewJoinedLeader`). Returns false if the group has no leader, or no member has rejoined.
+    /// If the current group leader has not rejoined, chooses a new leader among the members that have rejoined
+    /// (`maybeElectNewJoinedLeader`). Returns false if the group has no leader, or if no member has rejoined.
     pub fn elect_joined_leader(&mut self) -> bool {
         let Some(leader) = self.leader.clone() else { return false };
         if self.member(&leader).is_some_and(|member| member.joins.is_some()) {
@@ -300,8 +304,8 @@ impl Group {
         found
     }
 
-    /// Returns whether all members have sent JoinGroup, and no new consumer that was given a member id has yet to join
-    /// with it.
+    /// Returns whether all members have sent JoinGroup and no member is pending. A pending member is a new consumer
+    /// that has been given a member id but has not joined with that id yet.
     pub fn have_all_joined(&self) -> bool {
         self.pending.is_empty() && self.members.iter().all(|member| member.joins.is_some())
     }
@@ -311,7 +315,8 @@ impl Group {
         self.members.iter().map(|member| member.rebalance_timeout).max().unwrap_or(Micros::ZERO)
     }
 
-    /// Returns whether a joining member has the group's protocol type, and an assignor that all members support.
+    /// Returns whether a joining member is compatible with the group. The member must have the group's protocol type,
+    /// and must support an assignor that all other members support too.
     pub fn supports(&self, protocol_type: &str, protocols: &[(Name, Bytes)]) -> bool {
         if self.state == GroupState::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
@@ -322,7 +327,8 @@ impl Group {
     }
 
     /// Selects the assignor of the next generation. Each member votes for its preferred assignor among those that all
-    /// support. A tie goes to the first name in sort order; in Kafka, to the first in hash map order.
+    /// members support. The simulator breaks a tie by taking the first name in sort order, whereas Kafka takes the
+    /// first name in hash map order.
     pub fn select_protocol(&self) -> Name {
         let known_to_all = |name: &str| self.members.iter().all(|member| supports_protocol(member, name));
         let mut votes: BTreeMap<&Name, usize> = BTreeMap::new();
@@ -403,9 +409,9 @@ impl Group {
         self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect()
     }
 
-    /// Completes an offset commit that was appended at `appended_at`, or failed if that is `None`. The commit takes
-    /// effect unless a newer one is known, or the topic was deleted meanwhile (`onOffsetCommitAppend`,
-    /// `failPendingOffsetWrite`).
+    /// Handles the result of appending an offset commit to the log. `appended_at` is the offset of the appended record,
+    /// or `None` if the append failed. An appended commit takes effect, unless the group already has a newer commit or
+    /// the topic has been deleted in the meantime (`onOffsetCommitAppend`, `failPendingOffsetWrite`).
     pub fn on_commit_stored(
         &mut self,
         partition: TopicPartition,

@@ -33,8 +33,8 @@ use crate::time::{Micros, Timestamp};
 const HAS_EXPIRE_TIMESTAMP: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 1, 0), false)];
 
 impl GroupCoordinator {
-    /// Handles OffsetCommit. The caller has moved partitions that do not exist from the request to `unknown`. The
-    /// response is sent at once, or when the append completes.
+    /// Handles OffsetCommit. The caller has already removed any nonexistent partitions from the request, and passes
+    /// them in `unknown`. The response is sent either at once or when the append completes.
     pub fn on_offset_commit(
         &mut self,
         requester: Requester,
@@ -74,7 +74,8 @@ impl GroupCoordinator {
         context.store(&group.name, records, OnAppend::Commit { requester, offsets, refused });
     }
 
-    /// Whether the metadata of a commit is longer than `offset.metadata.max.bytes`, or than its record can hold.
+    /// Whether the metadata string of an offset commit is too long. It must fit within `offset.metadata.max.bytes` and
+    /// within the string field of the commit record.
     pub(super) fn is_metadata_too_large(&self, committed: &OffsetCommitPartition) -> bool {
         let limit = self.config.offset_metadata_max_bytes as usize;
         committed.metadata.encode_utf16().count() > limit || !fits_string_field(&committed.metadata)
@@ -235,8 +236,8 @@ fn send_commit_response(
     );
 }
 
-/// The error of each partition in the response to an offset commit: `error` for the partitions that were appended, and
-/// its own error for each partition that was refused.
+/// Returns the error for each partition in the response to an offset commit. Partitions whose offsets were passed to
+/// the append get `error`. Each rejected partition gets the error that it was rejected with.
 pub(super) fn commit_errors(
     stored: &[TopicPartition],
     error: Option<KafkaError>,

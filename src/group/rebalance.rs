@@ -8,8 +8,8 @@
 //!    rebalance timeout.
 //! 3. Members that have not rejoined are removed, unless they are static (rule `missing-member`). If only absent static
 //!    members remain, the group waits again.
-//! 4. The new generation starts. Every member gets its JoinGroup response, and the leader's has all subscriptions. If
-//!    no members remain, the group becomes Empty, and that state is appended to the log.
+//! 4. The new generation starts. Every member gets its JoinGroup response, and the leader's response lists all
+//!    subscriptions. If no members remain, the group becomes Empty, and that state is appended to the log.
 
 use super::coordinator::{GroupContext, OnAppend, Requester};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
@@ -52,7 +52,8 @@ impl Group {
         self.try_complete_join(context);
     }
 
-    /// Starts the next generation if all members have rejoined. The initial rebalance delay is never shortened.
+    /// Starts the next generation if all members have rejoined. During the initial rebalance delay, the group waits for
+    /// the whole delay even if they have.
     pub(super) fn try_complete_join(&mut self, context: &mut GroupContext<'_, '_>) {
         let waits_for_members = matches!(self.join, Some(DelayedJoin::Rebalance { .. }));
         if self.state == GroupState::PreparingRebalance && waits_for_members && self.have_all_joined() {

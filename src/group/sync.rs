@@ -6,8 +6,8 @@
 //! | CompletingRebalance | waits until the leader's assignment is committed in the log                       |
 //! | Stable              | the member's assignment, at once                                                    |
 //!
-//! If the append fails, members get COORDINATOR_NOT_AVAILABLE for too few replicas, NOT_COORDINATOR for lost
-//! leadership, and REBALANCE_IN_PROGRESS for a timeout.
+//! If the append of the assignment fails, the members get an error: COORDINATOR_NOT_AVAILABLE if there were too few
+//! replicas, NOT_COORDINATOR if the broker lost leadership, or REBALANCE_IN_PROGRESS if the append timed out.
 
 use super::Name;
 use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};

@@ -1,4 +1,5 @@
-//! Tests of the group coordinator in isolation, with an in-memory log and a table of cases for releases that differ.
+//! Tests of the group coordinator in isolation, with an in-memory log. Where Kafka releases differ, a test has a table
+//! with one case per release.
 
 mod commits;
 mod expiry;
@@ -37,7 +38,7 @@ pub(crate) const GROUP: &str = "g";
 const SESSION: i64 = 10_000;
 const REBALANCE: i64 = 60_000;
 
-/// A coordinator that owns the partition of the test group, and its log.
+/// A group coordinator and its log. The coordinator owns the `__consumer_offsets` partition of the test group.
 pub(crate) struct Bench {
     pub(crate) coordinator: GroupCoordinator,
     pub(crate) era: Era,
@@ -67,8 +68,8 @@ impl Bench {
         bench
     }
 
-    /// Sends a request to the coordinator in its newest version, and returns the number that identifies its response.
-    /// The coordinator may also respond to earlier requests as a result.
+    /// Sends a request to the coordinator, using the newest version of the request's API. Returns the number that
+    /// identifies the response. Handling the request may also make the coordinator respond to earlier requests.
     pub(crate) fn ask(&mut self, request: impl Into<Request>) -> u32 {
         let request = request.into();
         let version = request.api().newest_version(self.era.release).expect("known");
@@ -324,7 +325,8 @@ fn join_and_sync_in_every_release() {
         assert_eq!(asks_first, version >= 4, "{release}: KIP-394");
         let delayed = bench.joined();
         if release == "0.10.2" {
-            // Before KIP-134 the first member gets a generation of its own, and must rejoin for the second member.
+            // Before KIP-134, the first member to join forms a generation on its own. When the second member joins, the
+            // first must rejoin.
             assert_eq!((bench.generation(), bench.state()), (1, GroupState::PreparingRebalance));
             let first = bench.members()[0].clone();
             bench.ask(join(&first, "a"));
@@ -343,7 +345,8 @@ fn join_and_sync_in_every_release() {
         assert_eq!(bench.state(), GroupState::CompletingRebalance);
         assert_eq!(leader.protocol_type.is_some(), version >= 7, "{release}: KIP-559");
 
-        // The follower sends SyncGroup first and waits. No member gets the assignment before it is written.
+        // The member that is not the group leader sends SyncGroup first and waits. No member gets its assignment until
+        // the coordinator has written the assignment to the log.
         let members = bench.members();
         bench.ask(sync(&members[1], generation, Vec::new()));
         let parts = vec![(members[1].clone(), Bytes::from_static(b"all"))];
@@ -445,8 +448,8 @@ fn the_result_of_a_join_depends_on_the_member_and_the_group() {
 
 #[test]
 fn an_abandoned_join_delays_a_rebalance_until_it_expires() {
-    // A new client sends JoinGroup while member b does not rejoin. The client gives up, and retries without a member
-    // id.
+    // A new client sends JoinGroup, but gets no response because member b does not rejoin. The new client stops waiting
+    // and sends JoinGroup again without a member id.
     for (release, ghosts) in [("2.1.0", 3), ("2.1.1", 3), ("2.2", 1)] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["b"]);
@@ -533,7 +536,7 @@ fn a_member_that_never_syncs_is_removed_from_2_8_1_on() {
         bench.wait(6_000);
         let (ids, generation) = (bench.members(), bench.generation());
         bench.answers();
-        // The leader never sends SyncGroup. The follower does, and waits.
+        // The group leader never sends SyncGroup. The other member sends SyncGroup and waits for the response.
         bench.ask(sync(&ids[1], generation, Vec::new()));
         for _ in 0..(REBALANCE / 5_000) {
             bench.heartbeat_quietly(&ids[0], generation);

@@ -5,8 +5,8 @@
 //! 2. A commit marker applies them, unless a newer offset was committed meanwhile. An abort marker drops them.
 //! 3. An OffsetFetch that requires stable offsets must be retried until the marker is written (KIP-447).
 //!
-//! Group membership is checked only if the request identifies a member (rule `offsets-of-members`). A commit without a
-//! generation to a group without members follows rule `simple-commit`, as in OffsetCommit.
+//! Group membership is checked only if the request identifies a member (rule `offsets-of-members`). If the request has
+//! no generation and the group has no members, rule `simple-commit` decides the result, as it does for OffsetCommit.
 //!
 //! Some releases apply the marker on the thread that also loads groups, after the WriteTxnMarkers response
 //! (KAFKA-17507). Here it is applied in the same step that writes the marker.
@@ -38,8 +38,8 @@ pub(super) struct TxnCommit {
 }
 
 impl GroupCoordinator {
-    /// Handles TxnOffsetCommit. `refused` is the error from verifying the transaction with its coordinator, if any. The
-    /// response is sent at once, or when the append completes.
+    /// Handles TxnOffsetCommit. `refused` is the error, if any, that occurred when the transaction was verified with
+    /// the transaction coordinator. The response is sent either at once or when the append completes.
     pub fn on_txn_offset_commit(
         &mut self,
         requester: Requester,
@@ -51,7 +51,8 @@ impl GroupCoordinator {
     }
 
     /// Handles TxnOffsetCommit. `refused` has the partitions that were removed from the request because they do not
-    /// exist; `unverified` is the error with which the verification of the transaction has failed.
+    /// exist. `unverified` is the error, if any, that occurred when the transaction was verified with the transaction
+    /// coordinator.
     pub(crate) fn commit_txn_offsets(
         &mut self,
         requester: Requester,

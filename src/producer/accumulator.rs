@@ -6,9 +6,9 @@
 //!    appended. Only idempotence prevents this reordering (`sequences.rs`).
 //! 4. With one in-flight request per connection, a partition is muted while one of its batches is in flight, so that no
 //!    later batch overtakes it, even through a different broker (KAFKA-3197).
-//! 5. A batch that has waited too long *expires*. From 2.1 on, that is `delivery.timeout.ms` after its creation,
-//!    whether or not it was sent (KIP-91). Before 2.1, it is `request.timeout.ms` after its creation or, for a retry,
-//!    after its back-off, and never while its partition is muted.
+//! 5. A batch that has waited too long *expires*. From 2.1 on, it expires `delivery.timeout.ms` after its creation,
+//!    whether or not it was sent (KIP-91). Before 2.1, it expires `request.timeout.ms` after its creation, or, for a
+//!    retry, after the end of its back-off. Before 2.1 a batch never expires while its partition is muted.
 //! 6. A record is appended to the last batch of its partition, if that batch has room. A batch is ready when it is
 //!    full, when another batch follows it, when `linger.ms` has passed, or when the producer is out of buffer memory.
 
@@ -35,7 +35,8 @@ pub struct Accumulator {
     pub(super) ratios: CompressionRatios,
     /// Whether a `send()` is waiting for buffer memory. While it is, `linger.ms` is ignored.
     pub is_exhausted: bool,
-    /// Whether the producer is flushing, to end a transaction or to close. While it is, `linger.ms` is ignored.
+    /// Whether the producer is flushing its batches, which it does before it ends a transaction or closes. During a
+    /// flush, `linger.ms` is ignored.
     pub is_flushing: bool,
     queues: PartitionMap<Queue>,
     /// The partitions that have queued batches, sorted. The sender scans only these partitions' queues.
@@ -153,8 +154,8 @@ impl Accumulator {
         }
     }
 
-    /// Appends the records of one application write (one or more records) to the last batch of their partition, and to
-    /// new batches as needed. Returns the number of bytes added.
+    /// Appends the records of one `send()` call to the last batch of their partition, and to new batches as needed. (In
+    /// the simulator, one call can carry several records.) Returns the number of bytes added.
     pub fn gather(
         &mut self,
         send: SendId,
@@ -201,8 +202,8 @@ impl Accumulator {
         grown
     }
 
-    /// Returns the batch to which the `send()` call `send` has appended. Returns `None` if another call has appended
-    /// after it, or if the batch is closed.
+    /// Returns the batch to which a `send()` call has appended records. The argument `send` identifies the call.
+    /// Returns `None` if another call has appended records since then, or if the batch is closed.
     pub(super) fn last_appended_batch(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
         let (_, partition) = self.newest.filter(|(newest, _)| *newest == send)?;
         Some((partition, self.queues.get_mut(partition)?.batches.back_mut()?.open.as_deref_mut()?))
@@ -320,8 +321,9 @@ impl Accumulator {
         self.filled().filter(move |(_, queue)| queue.sendable(now).is_some()).map(|(partition, _)| partition)
     }
 
-    /// Removes the first batch of each partition that satisfies `belongs` and may be sent now. Takes as many batches as
-    /// fit into a request of `max_size` bytes, even if the first one alone is larger.
+    /// Removes the first batch from each partition that satisfies the predicate `belongs` and may be sent now. Stops
+    /// when the next batch would not fit into a request of `max_size` bytes. The first batch is always taken, even if
+    /// it alone is larger than that.
     pub fn drain(
         &mut self,
         now: Time,

@@ -23,11 +23,11 @@ use crate::time::{Time, Timestamp};
 pub struct Part {
     /// The id of the simulated `send()` call that this part of the batch comes from.
     pub send: SendId,
-    /// A simulated `send()` can carry several records, which may span several batches. This is the index of this batch
-    /// among those batches, and their total number.
+    /// In the simulator, one `send()` call can carry several records, which may span several batches. The first number
+    /// is the index of this batch among those batches. The second is the total number of those batches.
     pub piece: (u32, u32),
-    /// The index in the batch of the first record that belongs to this simulated `send()` call, which can carry
-    /// several.
+    /// The index, within the batch, of the first record from this `send()` call. In the simulator, one call can carry
+    /// several records.
     pub first: u32,
 }
 
@@ -45,7 +45,7 @@ pub struct ProducerBatch {
     /// The encoded records, empty while the batch is open. Producer id, epoch and sequence are -1 until an idempotent
     /// producer assigns them (`sequences.rs`).
     pub records: RecordSet,
-    /// The time at which the batch was created, which is after the metadata of its topic became available.
+    /// The time at which the batch was created. A batch is created only once the metadata of its topic is available.
     pub created: Time,
     /// The number of failed attempts to send the batch.
     pub attempts: u32,
@@ -57,11 +57,11 @@ pub struct ProducerBatch {
     pub may_have_been_appended: bool,
     /// Whether the batch has been given a new sequence number since it was last sent.
     pub is_renumbered: bool,
-    /// How many times these records were split off a larger batch. A batch that results from a split starts with one
-    /// attempt, which does not count against `retries`.
+    /// How many times the records of this batch have gone through a batch split. A batch that results from a split
+    /// starts with an attempt count of one, but that attempt does not count against `retries`.
     pub splits: u16,
-    /// Whether the producer has removed the batch from its in-flight sequence numbers by mistake, in place of an
-    /// expired batch with the same sequence number (rule `same-sequence`).
+    /// Whether the producer has stopped tracking this in-flight batch by mistake. This happens when the producer means
+    /// to remove an expired batch that has the same sequence number (rule `same-sequence`).
     pub is_forgotten: bool,
     /// The CRCs that the batch had before the producer changed its sequence number. A broker's log may contain a copy
     /// of the batch with one of these CRCs.

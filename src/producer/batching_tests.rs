@@ -1,4 +1,4 @@
-//! Tests of a producer's batching and partitioning, against mock brokers whose responses each test supplies.
+//! Tests of a producer's batching and partitioning. The brokers are mocks, and each test supplies their responses.
 
 use super::tests::{
     ProducerBench, acked, connected, failed, partitions, producer, respond, send, send_records,
@@ -15,7 +15,7 @@ fn counts(sent: &Sent) -> Vec<(i32, u64)> {
     request.partitions.iter().map(|(partition, records)| (partition.partition, records.count())).collect()
 }
 
-/// Returns a producer that knows its leaders and has sent one record after waiting for `linger.ms`.
+/// Returns a producer that knows the partition leaders, has waited for `linger.ms`, and has then sent one record.
 fn lingering(settings: &[(&str, &str)]) -> ProducerBench {
     let mut bench = producer("2.8", settings);
     send(&mut bench, 0, 0);
@@ -34,7 +34,8 @@ fn a_batch_waits_for_more_records_until_linger_ms() {
     send(&mut bench, 1, 0);
     bench.advance(6);
     send(&mut bench, 2, 0);
-    // A lingering batch is sent along with a ready batch for the same broker. Partition 2 has a different leader.
+    // A batch that is still waiting for `linger.ms` is sent together with a ready batch for the same broker. Partition
+    // 2 has a different leader, so its batch is not included.
     send(&mut bench, 3, 1);
     send(&mut bench, 4, 2);
     bench.advance(3);
@@ -154,7 +155,8 @@ fn produce_each_builds_the_same_batches_as_separate_sends() {
                 let mut bench =
                     producer(release, &[("batch.size", "700"), ("compression.type", codec), ("acks", "1")]);
                 send(&mut bench, 0, 0);
-                // The partitions have no leaders, so the producer sends no request between two records.
+                // The partitions have no leaders. This keeps the producer from sending a Produce request between two
+                // `send()` calls.
                 bench.answer_metadata(&[1, 2], &[(None, 0); 3]);
                 commands.into_iter().for_each(|command| bench.command(command));
                 let all = bench.node.accumulator.all();

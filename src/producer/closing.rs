@@ -1,6 +1,7 @@
 //! `KafkaProducer.close`, without a timeout (`Sender.run`).
 //!
-//! 1. The application calls `close()` after its last `send()` or transactional call has returned. Later sends fail.
+//! 1. The application calls `close()` after its last `send()` or transactional call has returned. Later `send()` calls
+//!    fail.
 //! 2. `linger.ms` is ignored, and the sender runs until every batch is acknowledged or has failed.
 //! 3. An open transaction is aborted (rule `closing-producer`).
 //! 4. The process exits.
@@ -19,8 +20,8 @@ impl Producer {
         self.is_closing && self.blocked.is_empty() && !self.hangs
     }
 
-    /// Exits the closing producer's process if no work is left. Returns whether the producer started to abort its
-    /// transaction, in which case the sender must run again.
+    /// Exits the process of a producer that is closing, if it has no work left. Returns whether the producer has
+    /// started to abort its open transaction. If so, the sender must run again.
     pub(super) fn continue_closing(&mut self, env: &mut Env<'_>) -> bool {
         if self.has_sender && self.has_batches() {
             return false;
@@ -42,6 +43,7 @@ pub(super) enum Ending {
     AbortStarted,
     /// The producer is waiting for the transaction coordinator.
     UnderWay,
-    /// The closing producer may exit: it has no open transaction, or it leaves its transaction open.
+    /// The closing producer may exit. Either it has no open transaction, or it exits without ending the open
+    /// transaction.
     Over,
 }

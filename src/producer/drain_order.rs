@@ -1,5 +1,5 @@
-//! The drain order of a producer: which partition goes first after a full request, and which retries skip their
-//! back-off (`RecordAccumulator`).
+//! The order in which a producer drains its partitions (`RecordAccumulator`). This module decides which partition is
+//! drained first after a Produce request was full, and which retries skip their back-off.
 //!
 //! Left out: a broker's partitions are drained in the order of their names, whereas Kafka follows the order of the
 //! Metadata response.
@@ -10,12 +10,12 @@ use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::node::Env;
 use std::collections::BTreeMap;
 
-/// The state that decides in which order the producer drains its partitions' batches into Produce requests. It stays
-/// empty until a request reaches `max.request.size` or a batch fails.
+/// The state that determines the order in which the producer takes batches from its partitions for Produce requests.
+/// This state stays empty until a request reaches `max.request.size` or a batch fails.
 #[derive(Clone, Default, Debug)]
 pub(super) struct DrainOrder {
-    /// For each broker, the index of the partition with which its next request starts (`drainIndex`). The key `None` is
-    /// used if all brokers share one index.
+    /// For each broker, the index of the partition that the producer drains first for the next request to that broker
+    /// (`drainIndex`). The key `None` is used if all brokers share one index.
     places: BTreeMap<Option<NodeId>, usize>,
     /// The partitions whose batches are in a retry back-off, each with the leader to which the failed request went. The
     /// leader is `None` if the producer's metadata already named another leader.
@@ -56,7 +56,8 @@ impl Producer {
         self.drain_order.places.insert(rule.is_per_broker().then_some(node), next);
     }
 
-    /// Records the leader at which a batch has failed, so that a leader change can end the batch's back-off.
+    /// Records which leader a batch was sent to when it failed. If the partition's leader later changes, the batch's
+    /// back-off can end early.
     pub(super) fn watch_leader(&mut self, partition: TopicPartition, broker: BrokerId) {
         if self.client.rules().retry_at_new_leader.ends_back_off() {
             let leader = self.client.metadata.leader(partition).filter(|leader| leader.broker == broker);

@@ -1,7 +1,9 @@
-//! An application calls `send()` for many records in a loop, before the sender runs again ([`Command::ProduceEach`]).
+//! Handles an application that calls `send()` for many records in a loop, without the sender thread running in between
+//! ([`Command::ProduceEach`]).
 //!
 //! Each record goes to the same partition and batch as if it were sent alone. Consecutive records in one batch succeed
-//! or fail together, so they are tracked as one `send()` call, under the id of the first ([`Delivery::Taken`]).
+//! or fail together. The simulator therefore tracks them as one `send()` call, which has the id of the first of these
+//! calls ([`Delivery::Taken`]).
 //!
 //! [`Command::ProduceEach`]: crate::command::Command::ProduceEach
 
@@ -33,21 +35,22 @@ impl Producer {
             if !self.accumulator.is_exhausted {
                 self.admit(env);
             }
-            // In message format v1 each record is a separate log entry and can be lost on its own, so each record's
-            // result is tracked separately.
+            // In message format v1, each record is a separate log entry and can be lost on its own. The simulator
+            // therefore tracks separately whether each record was written.
             if self.format == MessageFormat::V2 {
                 self.append_following_records(send, to, key, &mut records, env);
             }
             let count = 1 + left - records.len();
-            // The application must learn that the producer has accepted these records (`Delivery::Taken`) before it
-            // gets their result.
+            // Report to the application that the producer has accepted these records (`Delivery::Taken`). This report
+            // must come before the report of whether the records were written.
             env.effects.insert(effects, Effect::Deliver(Delivery::Taken { send, topic, value, count }));
             send.0 += count as u64;
         }
     }
 
-    /// Called after the `send()` call `send`, one of a loop of calls. If its record was appended to a batch, also
-    /// appends the loop's following records that would go to the same batch.
+    /// Called after one `send()` call in a loop of calls. The argument `send` identifies that call. If the call's
+    /// record was appended to a batch, this function also appends the next records of the loop, as long as they would
+    /// go to the same batch.
     fn append_following_records(
         &mut self,
         send: SendId,

@@ -1,15 +1,15 @@
 //! A producer (`KafkaProducer`): collects the records of an application's `send()` calls into batches, and sends them
 //! to the partition leaders.
 //!
-//! 1. A send to an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]).
-//! 2. If the send names no partition, the [`partitioner`] chooses one. The records are appended to one or more
+//! 1. A `send()` call for an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]).
+//! 2. If the call names no partition, the [`partitioner`] chooses one. The records are appended to one or more
 //!    [`batches`], which wait in the queue of their partition ([`accumulator`]). Each batch uses `batch.size` bytes of
 //!    `buffer.memory`, or its own size if that is larger, until it completes. If too little memory is free, `send()`
-//!    blocks for up to `max.block.ms`, and later sends wait too. A record that is larger than `buffer.memory` or
+//!    blocks for up to `max.block.ms`, and later calls wait too. A record that is larger than `buffer.memory` or
 //!    `max.request.size` is rejected.
 //! 3. The sender sends the ready batches and handles the responses (`sender`). A batch is acknowledged, is retried, or
 //!    fails.
-//! 4. The application gets one result per send (`sends`). A failure also says whether the records may be in the log
+//! 4. The application gets one result per call (`sends`). A failure also says whether the records may be in the log
 //!    ([`outcome`]).
 //!
 //! With idempotence, the default from 3.0.1 on, batches have sequence numbers, so that none is appended twice
@@ -83,7 +83,7 @@ pub struct Producer {
     hangs: bool,
     /// Whether the sender thread is alive.
     has_sender: bool,
-    /// Whether the application has called `close()`, or will call it when `send()` returns.
+    /// Whether the application has called `close()`, or will call `close()` as soon as its blocked `send()` returns.
     is_closing: bool,
     client: NetworkClient,
     accumulator: Accumulator,
@@ -92,8 +92,8 @@ pub struct Producer {
     blocked: VecDeque<BlockedSend>,
     /// The approximate memory use of the records of the blocked `send()` calls, in bytes.
     held_by_blocked: u64,
-    /// The number of blocked `send()` calls, counted from the oldest, that were still blocked at the last check, and
-    /// the metadata version at that check.
+    /// The result of the last check of the blocked `send()` calls. The first value is how many of the oldest calls were
+    /// still blocked. The second is the metadata version at the time of that check.
     checked_sends: (usize, u64),
     /// An upper bound of how much of `buffer.memory` is in use. It is exact while a `send()` call waits for memory.
     memory_in_use: u64,
@@ -130,8 +130,8 @@ struct BlockedSend {
 }
 
 impl Producer {
-    /// Shifts the producer's periodic metadata refresh by the delay that `phase` returns, so that clients do not all
-    /// refresh at the same time.
+    /// Shifts the producer's periodic metadata refresh, so that clients do not all refresh at the same time. The
+    /// function `phase` returns the amount of the shift.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
     }
@@ -145,7 +145,7 @@ impl Producer {
         client.set_max_idle(config.connections_max_idle);
         client.metadata.expire_idle_topics(era.rules.idle_topic, config.metadata_max_idle);
         // Kafka's transactional producer can also request metadata on the connection to its coordinator. The simulated
-        // producer cannot, so it keeps using its bootstrap connection for metadata instead.
+        // producer cannot do that, so it keeps requesting metadata on its bootstrap connection.
         if config.transactional_id.is_none() {
             client.distinguish_bootstrap_connections();
         }
@@ -287,11 +287,12 @@ impl Producer {
         hangs && self.partitioner.is_free(to, records[0].key.as_deref())
     }
 
-    /// Appends the records of the blocked `send()` calls that now have metadata and buffer memory, and fails the calls
-    /// that have timed out.
+    /// Checks the blocked `send()` calls. If a call now has the metadata and buffer memory that it needs, its records
+    /// are appended. If a call has timed out, it fails.
     ///
-    /// Calls that were checked before are skipped when nothing can have changed for them: the metadata is the same,
-    /// there is still no memory, and a later call times out after an earlier one.
+    /// Calls that were checked before are skipped when nothing can have changed for them. That is the case when the
+    /// metadata is the same and there is still no memory. Their timeouts need no check either, because a later call
+    /// always times out after an earlier one.
     fn admit(&mut self, env: &mut Env<'_>) {
         let version = self.client.metadata.version();
         let mut known = if self.checked_sends.1 == version { self.checked_sends.0 } else { 0 };
@@ -350,8 +351,8 @@ impl Producer {
         self.accumulator.is_exhausted = is_full;
     }
 
-    /// Appends the records of a simulated `send()` call, which can carry several, to their partition's queue. `had_to`
-    /// is true if the application or the record key determined the partition.
+    /// Appends the records of a `send()` call to their partition's queue. (In the simulator, one call can carry several
+    /// records.) `had_to` is true if the application or the record key determined the partition.
     fn append(
         &mut self,
         send: SendId,
@@ -377,8 +378,8 @@ impl Producer {
         self.partitioner.appended(partition, had_to, size, !before);
     }
 
-    /// Returns the partition for a `send()` call: the partition in `to` if the application has specified one, or else
-    /// the partitioner's choice.
+    /// Returns the partition for a `send()` call. If the application has specified a partition in `to`, that partition
+    /// is used. Otherwise the partitioner chooses one.
     fn place(
         &mut self,
         to: TopicPartition,
@@ -402,8 +403,9 @@ impl Producer {
         TopicPartition { partition, ..to }
     }
 
-    /// Whether `buffer.memory` has room for the blocked `send()` call at index `place`. A simulated call can carry
-    /// several records. If together they exceed `buffer.memory`, the call waits until the buffer is empty.
+    /// Returns whether `buffer.memory` has room for the blocked `send()` call at index `place`. In the simulator, one
+    /// call can carry several records. If those records together exceed `buffer.memory`, the call waits until the
+    /// buffer is empty.
     fn has_memory_for(&mut self, place: usize, wall: Timestamp) -> bool {
         let Some(memory) = self.config.buffer_memory else { return true };
         let BlockedSend { partition, records, .. } = &self.blocked[place];
@@ -417,8 +419,8 @@ impl Producer {
         self.memory_in_use == 0 || self.memory_in_use + needed <= memory
     }
 
-    /// Whether a `send()` call is waiting for buffer memory, and completed batches have freed memory after the call was
-    /// last checked.
+    /// Returns whether a `send()` call that is waiting for buffer memory should try again. This is the case if
+    /// completed batches have freed memory since the call last tried.
     fn has_released_memory(&self) -> bool {
         self.accumulator.is_exhausted && self.count_memory() < self.memory_in_use
     }

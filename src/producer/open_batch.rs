@@ -1,7 +1,7 @@
 //! A producer batch that is still open for appends (`MemoryRecordsBuilder`).
 //!
-//! 1. Every send is appended to the last batch of its partition, if that batch has room. A batch holds up to
-//!    `batch.size` bytes, and its first record always fits.
+//! 1. The records of every `send()` call are appended to the last batch of their partition, if that batch has room. A
+//!    batch holds up to `batch.size` bytes, and its first record always fits.
 //! 2. A batch is closed when the next record does not fit, or when the batch is sent. Its records are then compressed
 //!    according to `compression.type`.
 //! 3. The compressed size is estimated from earlier batches of the same topic ([`CompressionRatios`]), so that a batch
@@ -104,8 +104,8 @@ impl OpenBatch {
     /// Reserves capacity for up to `records` more records.
     #[inline]
     pub(super) fn reserve(&mut self, records: usize) {
-        /// The maximum number of records for which a batch reserves capacity in advance. Further records probably go
-        /// into other batches.
+        /// The maximum number of records for which a batch reserves capacity in advance. Records beyond this number
+        /// will probably go into other batches.
         const LIKELY: usize = 128;
         if self.records.len() == self.records.capacity() {
             self.records.reserve(records.min(LIKELY));
@@ -147,12 +147,14 @@ impl OpenBatch {
     }
 }
 
-/// Returns the size of the batch header or, in format v1, of the wrapper message around compressed records.
+/// Returns the size of the batch header. In message format v1, returns the size of the wrapper message around
+/// compressed records instead.
 fn header_length(shape: Shape) -> u64 {
     match (shape.format, shape.compression) {
         (MessageFormat::V2, _) => HEADER_LENGTH as u64,
         (MessageFormat::V1, CompressionType::None) => 0,
-        // The wrapper's header is followed by two 4-byte lengths, for its null key and its value.
+        // In message format v1, the header of the wrapper message is followed by two 4-byte lengths: one for the null
+        // key and one for the value.
         (MessageFormat::V1, _) => message_set::V1_HEADER_LENGTH as u64 + 8,
     }
 }

@@ -1,6 +1,6 @@
 //! Chooses the partition of a record (`DefaultPartitioner`; from 3.3 on `BuiltInPartitioner`).
 //!
-//! 1. If a send names its partition, the partitioner is not used.
+//! 1. If the application specifies the record's partition in `send()`, the partitioner is not used.
 //! 2. A record with a key goes to the murmur2 hash of the key modulo the number of partitions. A key therefore always
 //!    goes to the same partition, until partitions are added.
 //! 3. Records without a key are spread over the partitions that have a leader. Rule `keyless-records` decides when the
@@ -145,8 +145,8 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & i32::MAX) % partitions
 }
 
-/// Returns the next partition for records without a key (`BuiltInPartitioner.nextPartition`): one that has a leader, or
-/// any partition if none has.
+/// Returns the next partition for records without a key (`BuiltInPartitioner.nextPartition`). The choice is among the
+/// partitions that have a leader, or among all partitions if none has a leader.
 pub fn next_partition(available: &[i32], count: i32, load: Option<&Load>, random: i32) -> i32 {
     let random = random & i32::MAX;
     if let Some(load) = load {
@@ -165,8 +165,9 @@ pub fn next_partition(available: &[i32], count: i32, load: Option<&Load>, random
 pub struct Load(pub Vec<(i32, u32)>);
 
 impl Load {
-    /// Computes the weights from the queue length of each partition that has a leader. Returns `None` if all partitions
-    /// are equally likely, because all queues have the same length or one length is not known yet.
+    /// Computes each partition's weight for the random choice of a partition, from the queue lengths of the partitions
+    /// that have a leader. Returns `None` if all partitions are equally likely. That is the case if all queues have the
+    /// same length, or if one length is not known yet.
     pub fn of(queues: &[(i32, Option<u32>)], count: i32) -> Option<Load> {
         let lengths: Vec<(i32, u32)> =
             queues.iter().map(|(partition, length)| Some((*partition, (*length)?))).collect::<Option<_>>()?;

@@ -7,8 +7,9 @@
 //!    ready. Lingering batches are sent along with a ready batch for the same leader. For a broker that supports only
 //!    message format v1, v2 batches are down-converted ([`crate::log::conversion`]).
 //! 3. With `acks=0` a batch is complete when it is sent. Otherwise the response has a result for each partition.
-//! 4. After a retriable error or a lost connection, the batch is retried after `retry.backoff.ms`, if `retries` (by
-//!    default 0 before 2.1) and the delivery timeout (from 2.1 on) allow it. Any other error fails the batch.
+//! 4. After a retriable error or a lost connection, the batch is retried after `retry.backoff.ms`. Retries are limited
+//!    by `retries` (by default 0 before 2.1) and by the delivery timeout (from 2.1 on). Any other error fails the
+//!    batch.
 //! 5. An error that indicates stale metadata triggers a metadata update.
 //! 6. An idempotent producer also checks sequence numbers (`sequences.rs`).
 //! 7. A batch that is compressed with zstd fails at once if the broker does not support zstd (KIP-110). Kafka's sender
@@ -32,7 +33,8 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
-/// A placeholder call id for a batch that counts as in flight although no response will arrive.
+/// A placeholder request id for a batch that the producer still counts as in flight, although no response will arrive
+/// for the batch.
 const NO_CALL: CallId = CallId(u64::MAX);
 
 /// A produce request in flight.
@@ -133,7 +135,8 @@ impl Producer {
                 }
                 Some(_) => {}
                 None => {
-                    // The topic may have expired from the metadata while this batch was waiting.
+                    // Add the topic to the metadata again. It may have expired from the metadata while this batch was
+                    // waiting.
                     self.client.metadata.use_topic(partition.topic, env.now);
                     unknown = true;
                 }
@@ -354,7 +357,8 @@ impl Producer {
         }
     }
 
-    /// Removes and returns the batches of all in-flight requests. The responses will only unmute their partitions.
+    /// Removes and returns the batches of all in-flight requests. When the response to such a request arrives later,
+    /// its only effect is to unmute the request's partitions.
     pub(super) fn take_in_flight_batches(&mut self) -> Vec<ProducerBatch> {
         let slots = self.in_flight.iter_mut().flat_map(|request| &mut request.batches);
         let taken = slots.filter_map(|(_, slot)| slot.take());
@@ -371,8 +375,8 @@ impl Producer {
         created.min().map_or(Time::NEVER, |created| created + timeout)
     }
 
-    /// Completes a batch successfully. Reports the result of each `send()` call in it, unless the call also has records
-    /// in a batch that is still incomplete.
+    /// Completes a batch successfully, and reports the result of each `send()` call that has records in the batch. A
+    /// call that also has records in another, incomplete batch is not reported yet.
     fn deliver_acked(
         &mut self,
         batch: &ProducerBatch,
@@ -383,8 +387,8 @@ impl Producer {
         self.sends.finish(batch, Ok((base_offset, broker)), env);
     }
 
-    /// Fails a batch. Reports the result of each `send()` call in it, unless the call also has records in a batch that
-    /// is still incomplete.
+    /// Fails a batch, and reports the result of each `send()` call that has records in the batch. A call that also has
+    /// records in another, incomplete batch is not reported yet.
     pub(super) fn deliver_failed(&mut self, batch: &ProducerBatch, error: ClientError, env: &mut Env<'_>) {
         self.sends.finish(batch, Err(error), env);
     }

@@ -1,5 +1,6 @@
-//! Reports the result of each `send()` call to the application. A simulated call can carry several records, so its
-//! result is reported when the last batch that holds any of them completes.
+//! Reports the result of each `send()` call to the application. In the simulator one call can carry several records,
+//! which may end up in different batches. The result of such a call is reported when the last of those batches
+//! completes.
 
 use super::batches::{Part, ProducerBatch};
 use crate::command::{ClientError, Delivery, SendId};
@@ -38,8 +39,9 @@ impl Sends {
         }
     }
 
-    /// Called when a batch is split in the middle of `part`, the records from one simulated `send()` call. Returns the
-    /// `Part` for the records that move to the new batch.
+    /// Called when a batch split separates records that came from the same `send()` call. (In the simulator, one call
+    /// can carry several records.) `part` describes the records of that call in the batch. Returns the `Part` for those
+    /// records that move to the new batch.
     pub(super) fn divide(&mut self, part: &mut Part) -> Part {
         self.unfinished_of(part).left += 1;
         part.piece.1 += 1;

@@ -52,7 +52,8 @@ pub(super) struct Sequences {
     /// The sequence number with which the producer starts in each partition. It is the simulator's setting
     /// `trial.first.sequence`, and becomes 0 once the producer id or epoch changes.
     first: i32,
-    /// Whether any partition may have unresolved sequence numbers. Avoids a scan in the usual case that none has.
+    /// Whether any partition may have unresolved sequence numbers. This flag avoids a scan of all partitions in the
+    /// usual case, in which all sequence numbers are resolved.
     any_unresolved: bool,
     /// The partitions whose sequence numbers must restart from 0.
     restarts: Vec<TopicPartition>,
@@ -82,8 +83,8 @@ struct PartitionSequences {
     acked: i32,
     /// The offset of the last acknowledged record.
     last_offset: Option<Offset>,
-    /// If batches of the partition have expired with an unknown outcome, the sequence number that follows their last
-    /// record.
+    /// Set if batches of the partition have expired and the producer does not know whether they were appended. The
+    /// value is the sequence number after the last record of those batches.
     unresolved: Option<i32>,
 }
 
@@ -275,7 +276,8 @@ impl Producer {
         };
     }
 
-    /// Returns the partitions that satisfy `belongs` and must not be drained now because of their sequence numbers.
+    /// Returns the partitions that must not be drained now because of their sequence numbers. Only partitions that
+    /// satisfy the predicate `belongs` are considered.
     pub(super) fn held_back(
         &self,
         now: Time,
@@ -296,8 +298,9 @@ impl Producer {
         self.accumulator.sendable(now).filter(|partition| belongs(*partition)).filter(is_held).collect()
     }
 
-    /// Returns the producer id and epoch for the batches that result from splitting `batch`, which reuse its sequence
-    /// numbers. Returns `None` up to 0.11, where each new batch gets its sequence number when it is sent.
+    /// Returns the producer id and epoch for the new batches that result from splitting `batch`. The new batches reuse
+    /// the sequence numbers of `batch`. Returns `None` up to Kafka 0.11, where each new batch gets its sequence number
+    /// when it is sent.
     pub(super) fn identity_of_parts(&mut self, batch: &ProducerBatch) -> Option<Identity> {
         let sequences = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch))?;
         if sequences.rule.counts_what_is_acked() {
@@ -307,16 +310,16 @@ impl Producer {
         batch.identity()
     }
 
-    /// Called when the request of a batch that has already expired completes. Kafka then removes the batch from its
-    /// in-flight batches a second time. In some releases this removes another batch that has the same sequence number
-    /// (rule `same-sequence`).
+    /// Called when a Produce request completes after one of its batches has already expired. Kafka then removes that
+    /// batch from the in-flight batches for a second time. In some releases the second removal affects a different
+    /// batch that has the same sequence number (rule `same-sequence`).
     pub(super) fn remove_expired_sequence(
         &mut self,
         partition: TopicPartition,
         sequence: i32,
         env: &mut Env<'_>,
     ) {
-        // Releases that reset the producer id ignore the batches of the old id.
+        // In releases that reset the producer id, the producer does not track batches that were sent under the old id.
         if !self.sequences.as_ref().is_some_and(|sequences| sequences.rule.bumps_the_epoch()) {
             return;
         }
@@ -326,7 +329,8 @@ impl Producer {
         }
     }
 
-    /// Whether re-enqueueing a batch fails: Kafka's producer throws if it tracks no in-flight batch for the partition.
+    /// Returns whether re-enqueueing this batch fails with an exception. Kafka's producer throws one if it is not
+    /// tracking any in-flight batch for the batch's partition.
     pub(super) fn is_stranded(&self, batch: &ProducerBatch) -> bool {
         batch.is_forgotten && self.tracked(batch.partition).next().is_none()
     }
@@ -345,8 +349,9 @@ impl Producer {
         }
     }
 
-    /// Returns whether an idempotent producer's sequence numbers allow it to retry a batch after `error`, or `None` if
-    /// the ordinary retry logic decides. `log_start` is the leader's log start offset, if the response included it.
+    /// Returns whether an idempotent producer's sequence numbers allow it to retry a batch after `error`. Returns
+    /// `None` if the decision is left to the ordinary retry logic. `log_start` is the leader's log start offset, if the
+    /// response included that offset.
     pub(super) fn sequence_allows_retry(
         &mut self,
         batch: &ProducerBatch,
@@ -378,7 +383,7 @@ impl Producer {
     }
 
     /// Updates the sequence state after a batch has failed. `is_definite` is true if the batch failed before its
-    /// retries ran out. The producer then treats the batch's sequence numbers as unused.
+    /// retries ran out. In that case the producer treats the batch's sequence numbers as unused.
     pub(super) fn on_batch_failed(
         &mut self,
         batch: &ProducerBatch,
@@ -433,7 +438,8 @@ impl Producer {
         numbers.unresolved = numbers.unresolved.max(after);
     }
 
-    /// Resolves the sequence numbers of partitions with an expired batch, once they have no batch in flight.
+    /// Resolves the sequence numbers of each partition in which a batch has expired. A partition is resolved only once
+    /// it has no batch in flight.
     pub(super) fn resolve(&mut self, env: &mut Env<'_>) {
         let Some(sequences) = self.sequences.as_mut().filter(|sequences| sequences.any_unresolved) else {
             return;
@@ -467,8 +473,8 @@ impl Producer {
         }
     }
 
-    /// Restarts the sequence numbers of the partitions in `restarts` from 0, in a new producer epoch if the release
-    /// bumps the epoch (rule `lost-sequence`).
+    /// Resets the sequence numbers to 0 for the partitions in `restarts`. Depending on the release, the producer also
+    /// bumps its epoch (rule `lost-sequence`).
     fn restart(&mut self, env: &mut Env<'_>) {
         let Some(sequences) = &mut self.sequences else { return };
         let restarts = std::mem::take(&mut sequences.restarts);

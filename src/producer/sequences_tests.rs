@@ -1,5 +1,5 @@
-//! Tests of an idempotent producer's sequence numbers and error handling, against mock brokers whose responses each
-//! test supplies.
+//! Tests of an idempotent producer's sequence numbers and error handling. The brokers are mocks, and each test supplies
+//! their responses.
 
 use super::tests::{
     ProducerBench, acked, connected_with, failed, producer_among, respond, respond_from, send,
@@ -42,7 +42,7 @@ fn take_all(bench: &mut ProducerBench) -> (Vec<Sent>, Vec<(i64, i16, i32)>) {
 
 #[test]
 fn nothing_is_sent_without_an_id() {
-    // With one request in flight, the producer requests metadata from a different broker.
+    // The producer already has a request in flight, so it requests metadata from a different broker.
     let mut bench = super::tests::producer("0.11.0", &[IDEMPOTENT]);
     send(&mut bench, 1, 0);
     bench.answer_metadata(&[1, 2], &[(Some(1), 0), (Some(1), 0), (Some(2), 0)]);
@@ -137,7 +137,8 @@ fn an_unknown_producer_whose_records_were_deleted_restarts_at_sequence_0() {
 #[test]
 fn a_rejected_batch_leaves_no_sequence_gap() {
     let too_large = KafkaError::MessageTooLarge;
-    // Up to 2.4 later batches get lower sequence numbers. From 2.5 on they restart from 0 in a new epoch.
+    // Up to Kafka 2.4, the later batches are given lower sequence numbers. From 2.5 on, their sequence numbers restart
+    // from 0 in a new producer epoch.
     for (release, expected) in [("1.0", (7, 0, 1)), ("2.4", (7, 0, 1)), ("2.5", (7, 1, 0))] {
         let mut bench = producer(release);
         (1..=2).for_each(|number| send(&mut bench, number, 0));

@@ -1,9 +1,9 @@
 //! Splits a batch that a broker rejects as too large (KIP-126; `RecordAccumulator.splitAndReenqueue`,
 //! `ProducerBatch.split`).
 //!
-//! 1. Rule `large-batch` decides the size of the parts. They are sized as if compression saved nothing.
-//! 2. The parts keep the creation time and the sequence numbers of the batch, go to the front of the queue, and get the
-//!    full number of retries.
+//! 1. Rule `large-batch` decides the size of the new batches. The size is computed as if compression saved nothing.
+//! 2. The new batches keep the creation time and the sequence numbers of the original batch. They go to the front of
+//!    the queue, and get the full number of retries.
 //! 3. Each split lengthens a record's chain of futures, which Kafka traverses recursively. Eventually the stack
 //!    overflows and the sender thread dies, after which nothing is sent or completed (KAFKA-8350).
 
@@ -17,7 +17,7 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 
 /// The number of times that a batch can be split before the sender thread's stack overflows (KAFKA-8350). The real
-/// number depends on the JVM; this is its order of magnitude with a 1 MB stack.
+/// number depends on the JVM. This constant has the right order of magnitude for a 1 MB stack.
 const MAX_SPLITS: u16 = 10_000;
 
 impl Producer {

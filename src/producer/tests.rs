@@ -1,4 +1,4 @@
-//! Tests of a producer against mock brokers, whose responses each test supplies.
+//! Tests of a producer. The brokers are mocks, and each test supplies their responses.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, broker, orders};
@@ -29,8 +29,8 @@ pub(super) fn connected(release: &str, settings: &[(&str, &str)]) -> ProducerBen
     connected_with(release, settings, |_| {})
 }
 
-/// Returns a producer that knows the leaders of `orders`, like `connected`, but calls `first` before the first record
-/// is sent.
+/// Like `connected`, returns a producer that knows the leaders of the topic `orders`. In addition, calls the closure
+/// `first` before the first record is sent.
 pub(super) fn connected_with(
     release: &str,
     settings: &[(&str, &str)],
@@ -92,7 +92,8 @@ pub(super) fn respond_from(
     bench.answer(sent, ProduceResponse { partitions });
 }
 
-/// Returns the `send()` calls that were acknowledged after the previous call of this function, with their base offsets.
+/// Returns the `send()` calls that have been acknowledged since this function was last called, each with its base
+/// offset.
 pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Acked { send, base_offset, .. } => (send.0, base_offset.map(|offset| offset.0)),
@@ -101,8 +102,8 @@ pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     told.collect()
 }
 
-/// Returns the `send()` calls that failed after the previous call of this function: the id, the error, and whether the
-/// records may be in the log.
+/// Returns the `send()` calls that have failed since this function was last called. Each entry has the id of the call,
+/// the error, and whether the records may be in the log.
 pub(super) fn failed(bench: &mut ProducerBench) -> Vec<(u64, ClientError, bool)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Failed { send, error, may_have_been_appended, .. } => {
@@ -140,7 +141,8 @@ fn a_send_asks_for_metadata_connects_to_the_leader_and_is_acked() {
 
 #[test]
 fn one_request_carries_one_batch_of_each_partition_of_a_broker() {
-    // With one request in flight at a time, the later records must wait and then share a request.
+    // The producer has only one request in flight at a time. The later records must therefore wait, and are then sent
+    // together in one request.
     let mut bench = connected("2.8", &[("max.in.flight.requests.per.connection", "1")]);
     for (number, partition) in [(1, 0), (2, 0), (3, 1), (4, 2)] {
         send(&mut bench, number, partition);
@@ -195,7 +197,8 @@ fn with_one_request_in_flight_a_muted_partition_keeps_its_order() {
     (1..=2).for_each(|number| send(&mut bench, number, 0));
     let first = bench.take(ApiKey::Produce);
     respond(&mut bench, &first, &[Err(KafkaError::NotLeaderOrFollower)]);
-    // The leader has moved. If the partition were not muted, the second record would go to the new leader at once.
+    // The partition's leader has changed. The producer has muted the partition, which keeps it from sending the second
+    // record to the new leader at once.
     bench.advance(100);
     bench.answer_metadata(&[1, 2], &[(Some(2), 1), (Some(1), 0), (Some(2), 0)]);
     let again = bench.take(ApiKey::Produce);
@@ -369,8 +372,8 @@ fn the_wait_before_a_reconnect_doubles_from_0_11_on() {
         bench.advance(10_000);
         bench.connects.len()
     };
-    // The producer tries to connect to each of two brokers every 50 ms in 0.10.2, and after 40, 80, 160, 320, 640, then
-    // 800 ms in 2.8.
+    // The producer keeps trying to connect to each of the two brokers. In 0.10.2 it waits 50 ms between attempts. In
+    // 2.8 it waits 40, 80, 160, 320 and 640 ms, and then 800 ms.
     assert_eq!(attempts("0.10.2"), 402);
     assert!((30..40).contains(&attempts("2.8")), "{}", attempts("2.8"));
 }

@@ -32,8 +32,8 @@ pub(super) struct BrokerSession {
     last: Time,
     /// The metadata offset that the broker reported in its last heartbeat.
     metadata_offset: Offset,
-    /// During this broker's controlled shutdown, the metadata offset that all active brokers must reach before it may
-    /// shut down.
+    /// Set while this broker is in controlled shutdown. The broker may shut down once all active brokers have reached
+    /// this offset in the metadata log.
     shutdown_offset: Option<Offset>,
 }
 
@@ -42,8 +42,8 @@ pub(super) struct BrokerSession {
 pub(super) struct BrokerSessions(BTreeMap<BrokerId, BrokerSession>);
 
 impl BrokerSessions {
-    /// Starts broker sessions when a controller becomes active: for all unfenced brokers and, in some releases
-    /// (`rule`), for fenced brokers too.
+    /// Starts broker sessions when a controller becomes active. Every unfenced broker gets a session. In some releases
+    /// fenced brokers get one too, which the argument `rule` decides.
     pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> BrokerSessions {
         let contact = BrokerSession { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
         let given = image.brokers.iter().filter(|(_, broker)| rule.is_given_a_session(broker.fenced));
@@ -73,7 +73,8 @@ impl QuorumController {
         }
     }
 
-    /// Handles a BrokerRegistration request. A new broker epoch is the offset of the first record written for it.
+    /// Handles a BrokerRegistration request. A new broker epoch is the offset of the first metadata record that the
+    /// registration writes.
     pub(super) fn register_broker(
         &mut self,
         request: &BrokerRegistrationRequest,
@@ -131,7 +132,7 @@ impl QuorumController {
         };
         records.push(register.into());
         if !is_same {
-            // The session of a new incarnation starts with its first heartbeat.
+            // When a broker registers as a new incarnation, its session starts only with its first heartbeat.
             self.sessions.0.remove(&broker);
         }
         self.schedule_stale_broker_check(false, env.now);
@@ -231,7 +232,7 @@ impl QuorumController {
         active.map(|(_, contact)| contact.metadata_offset).min().unwrap_or(Offset(i64::MAX))
     }
 
-    /// Adds the records that fence a broker and remove it from its leaderships and ISRs.
+    /// Adds the metadata records that fence a broker, take its partition leaderships away, and remove it from the ISRs.
     pub(super) fn fence(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let Some(registration) = self.state.brokers.get(&broker) else { return };
         self.remove_from_isrs(broker, records);

@@ -1,8 +1,9 @@
 //! The assignment of replicas to log directories (KIP-858, from `metadata.version` 3.7-IV2 on).
 //!
-//! After a broker's disk is replaced, its replicas are empty and assigned to a directory that the broker does not have,
-//! so they cannot become leaders. The broker recreates each replica and reports the new directory, which makes the
-//! replica electable again. The report does not elect it: that is left to the next periodic election.
+//! After a broker's disk is replaced, the broker's replicas are empty. They are also still assigned to a directory that
+//! the broker does not have, so they cannot become leaders. The broker recreates each replica and reports the new
+//! directory, which makes the replica electable again. The report does not trigger an election: the replica must wait
+//! for the next periodic election.
 
 use super::partition_change::{Election, PartitionChange};
 use super::{ControllerResult, QuorumController};
@@ -31,7 +32,8 @@ impl QuorumController {
         self.state.brokers.get(&replica).is_some_and(|broker| broker.has_online(state.directory(replica)))
     }
 
-    /// Handles AssignReplicasToDirs, in which a broker reports replicas that are not in their recorded directory.
+    /// Handles AssignReplicasToDirs. A broker sends this request to report replicas that are in a different log
+    /// directory than the cluster metadata says.
     pub(super) fn assign_directories(&self, request: &AssignReplicasToDirsRequest) -> ControllerResult {
         let answer = |partitions| AssignReplicasToDirsResponse { partitions }.into();
         if let Err(error) = self.check_epoch(request.broker, request.epoch) {

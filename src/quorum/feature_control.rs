@@ -175,7 +175,8 @@ impl QuorumController {
     }
 }
 
-/// Returns the reason why a node does not support a feature at this level, or `None` if it does.
+/// If a node does not support a feature at this level, returns the reason. Returns `None` if the node supports the
+/// level.
 fn why_unsupported(supported: &[BrokerFeature], name: &str, level: i16) -> Option<String> {
     if features::allows(supported, name, level) {
         return None;

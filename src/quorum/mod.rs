@@ -46,7 +46,8 @@ use crate::metadata::snapshot::SnapshotGenerator;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
-/// The behaviours that differ between Kafka releases. The KRaft controller uses some of them.
+/// The set of all behaviours that differ between Kafka releases. The KRaft controller reads only some of these
+/// behaviours.
 pub use crate::rules::Rules as ControllerRules;
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
@@ -58,7 +59,8 @@ use replication_control::MAX_ELECTIONS;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The delay before periodic leader elections continue when their records did not fit into one batch.
+/// When the records of a periodic leader election do not fit into one batch, the controller continues with the
+/// remaining elections after this delay.
 const NEXT_ELECTIONS: Micros = Micros::from_millis(10);
 
 /// Periodic work of the active controller.
@@ -102,7 +104,8 @@ pub struct QuorumController {
     waiting: VecDeque<Waiting>,
     tasks: Timers<Task>,
     registration: Registration,
-    /// Deleted topics whose names still collide with new topic names (rule `deleted-name`).
+    /// Deleted topics whose names the controller still checks for collisions with the name of a new topic (rule
+    /// `deleted-name`).
     deleted_names: Vec<Topic>,
 }
 
@@ -156,9 +159,9 @@ impl QuorumController {
         self.changed_at
     }
 
-    /// Returns the metadata changes committed after `offset`, possibly with some earlier changes. The controller keeps
-    /// only the changes from the most recent simulated time at which it committed anything, and returns `None` if older
-    /// ones are needed.
+    /// Returns the metadata changes that were committed after `offset`, possibly with some earlier changes. The
+    /// controller keeps only its latest changes: those that it committed at the same simulated time as its last commit.
+    /// Returns `None` if older changes are needed.
     pub fn committed_changes_since(&self, offset: Offset) -> Option<&[Change]> {
         self.recent_changes.since(offset)
     }
@@ -173,7 +176,8 @@ impl QuorumController {
         self.tasks.deadline()
     }
 
-    /// Handles an event from the Raft client. `RaftEvent::Failed` is left to the owning process.
+    /// Handles an event from the Raft client. This function ignores `RaftEvent::Failed`, which the process that owns
+    /// the controller must handle.
     pub fn on_event(&mut self, event: &RaftEvent, raft: &mut RaftClient, env: &mut Env<'_>) {
         match event {
             RaftEvent::Committed(batch) => self.on_committed(batch, env),
@@ -194,8 +198,8 @@ impl QuorumController {
     }
 
     fn on_committed(&mut self, batch: &RecordBatch, env: &mut Env<'_>) {
-        // Compare the batches' last offsets, not their first: if the quorum has lost committed records, a batch may
-        // overlap the previous one.
+        // Compare the last offsets of the batches, not their first offsets. If the quorum has lost committed records, a
+        // batch may overlap the previous batch.
         assert!(
             batch.header.last_offset() > self.committed_to,
             "the controller's committed offset must increase with each batch"
@@ -224,7 +228,8 @@ impl QuorumController {
         }
     }
 
-    /// Writes a snapshot and sends the controller registration, if they are due. Call it after all Raft events.
+    /// Writes a snapshot and sends the controller registration, if they are due. Call this function after handling all
+    /// pending Raft events.
     pub fn take_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let bytes = std::mem::take(&mut self.read_bytes);
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {
@@ -294,8 +299,8 @@ impl QuorumController {
         if !self.is_enabled(api) {
             return env.reply(reply_to, unsupported(api));
         }
-        // Check that the request's records fit into one batch before placing any partition. Each partition needs one
-        // record, and a new topic one more.
+        // Before placing any partition, check that the request's metadata records fit into one batch. Each partition
+        // needs one record, and a new topic needs one additional record.
         let is_oversized = match &request {
             Request::CreateTopics(request) => request.placement.partitions() >= MAX_RECORDS,
             Request::CreatePartitions(request) => self.adds_too_many(request),
@@ -339,7 +344,8 @@ impl QuorumController {
         }
     }
 
-    /// Whether the cluster's `metadata.version` has the records that a request of this API writes.
+    /// Returns whether the cluster's `metadata.version` supports the metadata records that a request of this API would
+    /// write.
     fn is_enabled(&self, api: ApiKey) -> bool {
         match api {
             ApiKey::ControllerRegistration => {
@@ -395,16 +401,17 @@ impl QuorumController {
         }
     }
 
-    /// Schedules another round of leader elections soon if this round filled a whole batch of metadata records.
+    /// Schedules another round of leader elections soon, if the current round has filled a whole batch of metadata
+    /// records and more elections may remain.
     fn elect_again(&mut self, task: Task, elected: usize, now: Time) {
         if elected == MAX_ELECTIONS {
             self.tasks.set(task, now + NEXT_ELECTIONS);
         }
     }
 
-    /// Schedules the periodic leader elections that the release has (rule `periodic-elections`) and that are not
-    /// scheduled yet. `elsewhere` is true if a partition is not led by its preferred replica, and `missing` if a
-    /// partition has no leader.
+    /// Schedules the periodic leader elections, unless they are already scheduled. Which kinds of periodic election
+    /// exist depends on the release (rule `periodic-elections`). `elsewhere` is true if a partition is not led by its
+    /// preferred replica. `missing` is true if a partition has no leader.
     fn schedule_elections(&mut self, elsewhere: bool, missing: bool, now: Time) {
         let rule = self.era.rules.periodic_elections;
         let preferred = (Task::ElectPreferred, self.config.leader_imbalance_check_interval);
@@ -429,21 +436,23 @@ impl QuorumController {
         }
     }
 
-    /// Replays records and appends them to the Raft log, in several batches if there are many. Returns false if this
-    /// node is no longer the Raft leader.
+    /// Applies records to the controller's state and appends them to the Raft log. A large number of records is split
+    /// into several batches. Returns false if this node is no longer the Raft leader.
     fn write(&mut self, records: Vec<MetadataRecord>, raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
         assert!(self.active.is_some(), "only the active controller may write metadata records");
         records.chunks(MAX_RECORDS).all(|batch| self.write_batch(batch, raft, env))
     }
 
     fn write_batch(&mut self, records: &[MetadataRecord], raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
-        // Until the log sets `metadata.version`, records are encoded at the lowest level. The bootstrap records are
-        // encoded identically at all levels.
+        // Until the metadata log sets `metadata.version`, records are encoded at the lowest `metadata.version`. This is
+        // safe for the bootstrap records, whose encoding is the same at all versions.
         let version = self.state.metadata_version();
         let values = records.iter().map(|record| record.encode(version.record_version(record))).collect();
-        // The append fails if this node has lost the Raft leadership and the controller has not resigned yet.
+        // The append fails if this node has lost the Raft leadership, but its controller has not yet resigned as active
+        // controller.
         let Ok(last) = raft.append(values, env) else { return false };
-        // Check only the changed partitions, because a large cluster changes one partition at a time.
+        // Look for missing or non-preferred leaders only in the changed partitions. A large cluster changes one
+        // partition at a time, so checking all partitions after each change would be slow.
         let (mut moves_leaders, mut elsewhere, mut missing) = (false, false, false);
         for (at, record) in ((self.written_to + 1).0..).zip(records) {
             let change = self.state.replay(record);

@@ -25,8 +25,8 @@ pub enum Election {
     Preferred,
     /// Keep the current leader, or else elect any in-sync replica.
     Online,
-    /// Keep the current leader or elect an in-sync replica, but elect any live replica if no in-sync replica is
-    /// available.
+    /// Keep the current leader, or else elect an in-sync replica. If no in-sync replica is available, elect any live
+    /// replica.
     Unclean,
 }
 
@@ -44,7 +44,7 @@ pub struct ElectionContext<'a> {
     pub elr: bool,
     /// The type of leader election to run.
     pub election: Election,
-    /// When a reassignment completes in this Kafka release (rule `reassignment-end`).
+    /// The condition under which a reassignment completes in this Kafka release (rule `reassignment-end`).
     pub reassignment_end: ReassignmentEnd,
     /// How this Kafka release uses a partition's last known leader in elections (rule `last-known-leader`).
     pub last_known_leader: LastKnownLeader,
@@ -82,7 +82,7 @@ struct Elected {
 }
 
 impl<'a> PartitionChange<'a> {
-    /// Starts a change whose target state equals the current state.
+    /// Creates a partition change that changes nothing yet: its target state equals the partition's current state.
     pub fn of(now: &'a PartitionRegistration) -> PartitionChange<'a> {
         PartitionChange {
             now,
@@ -283,7 +283,7 @@ mod tests {
         }
     }
 
-    /// Returns the partition's state after a change to the target `isr`, with the brokers in `alive` active.
+    /// Returns the partition's state after a change whose target ISR is `isr`. The brokers in `alive` count as active.
     fn after(
         now: &PartitionRegistration,
         isr: &[i32],

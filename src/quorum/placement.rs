@@ -1,8 +1,8 @@
 //! Replica placement for new partitions (`StripedReplicaPlacer`).
 //!
 //! Replicas are assigned round-robin over the racks, and over the brokers of each rack, from random starting positions.
-//! The first replica goes to an unfenced broker, and fenced brokers are used last. After as many partitions as there
-//! are unfenced brokers, the racks and brokers are shuffled.
+//! The first replica goes to an unfenced broker, and fenced brokers are used last. The racks and brokers are shuffled
+//! after every N partitions, where N is the number of unfenced brokers.
 
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
@@ -129,7 +129,8 @@ fn place_all(
     placed
 }
 
-/// Places one partition: an unfenced leader first, then one replica from each rack in turn.
+/// Chooses the replicas of one partition: first an unfenced broker as the leader, and then one broker from each rack in
+/// turn.
 fn place_one(racks: &mut [Rack], offset: usize, replicas: usize, turn: usize) -> Vec<BrokerId> {
     let count = racks.len();
     let mut first_rack = offset;

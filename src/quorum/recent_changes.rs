@@ -1,5 +1,5 @@
-//! The changes made by a controller's latest commits, so that the simulator need not compare the whole metadata image
-//! after each commit.
+//! The metadata changes that a KRaft controller has committed most recently. With this list, the simulator does not
+//! have to compare the whole metadata image after each commit to find what changed.
 
 use crate::ids::Offset;
 use crate::metadata::image::Change;
@@ -10,14 +10,15 @@ use crate::time::Time;
 #[derive(Clone, Default, Debug)]
 pub(super) struct RecentChanges {
     at: Time,
-    /// The list `changes` has every metadata change after this offset. `None` if the list is incomplete.
+    /// The offset from which the list `changes` is complete: the list has every metadata change after this offset.
+    /// `None` if changes are missing from the list.
     after: Option<Offset>,
     changes: Vec<Change>,
 }
 
 impl RecentChanges {
-    /// Prepares to collect the metadata changes of the batch after offset `committed_to`. Called before that batch is
-    /// replayed.
+    /// Prepares to collect the metadata changes of the next batch, which is the batch that follows offset
+    /// `committed_to`. Called before that batch is replayed.
     pub fn begin_batch(&mut self, committed_to: Offset, now: Time) {
         if self.at != now {
             *self = RecentChanges { at: now, after: Some(committed_to), changes: Vec::new() };
@@ -27,8 +28,8 @@ impl RecentChanges {
     /// Adds the change that a metadata record has made to the list of recent changes.
     pub fn add(&mut self, record: &MetadataRecord, change: Change) {
         if matches!(record, MetadataRecord::ClearElr(_)) {
-            // Mark the list of recent metadata changes as incomplete, because replaying this record changes partitions
-            // without reporting which ones.
+            // Mark the list of recent metadata changes as incomplete. Replaying this record changes partitions, but the
+            // replay does not report which partitions.
             self.after = None;
         } else if change != Change::Nothing {
             self.changes.push(change);

@@ -1,6 +1,6 @@
 //! Controller registration (`ControllerRegistrationManager`, KIP-919). From `metadata.version` 3.7-IV0 on, the active
-//! controller knows the feature levels that the other controllers support, and rejects a level that one of them does
-//! not.
+//! controller knows which feature levels the other controllers support. It rejects an update to a level that one of the
+//! controllers does not support.
 //!
 //! Each controller process retries until its registration is in the metadata log (but see rule `late-registration`).
 //! The registration of a permanently removed controller stays in the log and is still checked.
@@ -44,7 +44,8 @@ impl QuorumController {
         }
     }
 
-    /// Registers this controller, unless it is registered, a retry is not due, or `metadata.version` is too low.
+    /// Sends this controller's registration. Does nothing if the controller is already registered, if the next retry is
+    /// not due yet, or if `metadata.version` is too low.
     pub(super) fn register(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let is_due = !self.registration.is_registered && self.registration.retry_at <= env.now;
         if !is_due || !self.committed.metadata_version().is_controller_registration_supported() {
@@ -69,7 +70,8 @@ impl QuorumController {
         }
     }
 
-    /// Handles another controller's registration. Responds immediately: that controller sees the result in the log.
+    /// Handles another controller's registration request. The response is sent immediately, because the other
+    /// controller learns the result from the metadata log.
     pub(super) fn on_registration(
         &mut self,
         request: ControllerRegistrationRequest,

@@ -26,8 +26,8 @@ impl QuorumController {
     }
 
     /// Returns the topic's `min.insync.replicas`, capped at the replica count of partition 0
-    /// (`getTopicEffectiveMinIsr`). If the minimum could exceed the replica count, the ISR would never reach it, and a
-    /// replica that left the ISR would stay an eligible leader replica (ELR) forever.
+    /// (`getTopicEffectiveMinIsr`). Without the cap, the ISR might never reach the minimum size. A replica that left
+    /// the ISR would then stay an eligible leader replica (ELR) forever.
     fn min_isr(&self, topic: Topic) -> usize {
         let set = self.topic_setting(topic, "min.insync.replicas").and_then(parse_number);
         let first = self.state.partition(TopicPartition { topic, partition: 0 });
@@ -67,7 +67,8 @@ impl QuorumController {
         change.build(id, partition.partition, &circumstances).map(MetadataRecord::from)
     }
 
-    /// Adds the records that remove a broker from every ISR that it can leave, and from its leaderships.
+    /// Adds the metadata records that remove a broker from every ISR that it can be removed from, and that take its
+    /// partition leaderships away.
     pub(super) fn remove_from_isrs(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
@@ -79,7 +80,8 @@ impl QuorumController {
         }
     }
 
-    /// Adds the records that remove a broker from all ISRs and ELRs after an unclean shutdown, which may lose data.
+    /// Adds the metadata records that remove a broker from all ISRs and ELRs. This is done after an unclean shutdown,
+    /// because the broker may have lost data.
     pub(super) fn handle_unclean_shutdown(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
@@ -155,7 +157,7 @@ impl QuorumController {
         records: &mut Vec<MetadataRecord>,
     ) -> Result<AlteredPartition, KafkaError> {
         let partition = wanted.partition;
-        // Kafka responds to a change for a deleted topic with UNKNOWN_TOPIC_ID.
+        // If an ISR change refers to a deleted topic, Kafka responds with UNKNOWN_TOPIC_ID.
         let id = self.state.topic_ids.get(&partition.topic).copied();
         let id = id.filter(|id| wanted.topic_id.is_none_or(|named| named == *id));
         let id = id.ok_or(KafkaError::UnknownTopicOrPartition)?;
@@ -163,7 +165,8 @@ impl QuorumController {
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);
         change.isr.clone_from(&wanted.new_isr);
-        // Any AlterPartition request from the leader means that it has finished its recovery after an unclean election.
+        // Any AlterPartition request from a partition's leader shows that the leader has finished its recovery after an
+        // unclean election.
         change.recovery = LeaderRecoveryState::Recovered;
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let record = self.change((id, partition), change, None, &is_active);
@@ -183,8 +186,8 @@ impl QuorumController {
         })
     }
 
-    /// Returns whether a proposed ISR member has a stale broker epoch. That broker has registered again, and may have
-    /// lost data (KIP-903).
+    /// Returns whether a broker in the proposed ISR is listed with a stale broker epoch. Such a broker has registered
+    /// again since then, and may have lost data (KIP-903).
     fn has_stale_broker_epoch(&self, wanted: &IsrChange) -> bool {
         let mut members = wanted.new_isr.iter().zip(&wanted.lives);
         members.any(|(member, life)| {

@@ -96,7 +96,8 @@ impl QuorumController {
         self.state.brokers.iter().filter(stays).map(usable).collect()
     }
 
-    /// Returns the records for new partitions. The ISR is the replicas on active brokers, and the first of them leads.
+    /// Returns the metadata records for new partitions. The ISR of each partition consists of its replicas on active
+    /// brokers, and the first of those replicas is the leader.
     fn new_partitions(
         &self,
         id: TopicId,
@@ -183,7 +184,8 @@ impl QuorumController {
         decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
     }
 
-    /// Whether a request for this number of partitions needs more records than one batch of the metadata log can hold.
+    /// Returns whether creating this number of partitions would need more metadata records than one batch of the
+    /// metadata log can hold.
     pub(super) fn adds_too_many(&self, request: &CreatePartitionsRequest) -> bool {
         let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);
@@ -322,8 +324,9 @@ impl QuorumController {
                     target.iter().copied().filter(|replica| !state.replicas.contains(replica)).collect();
                 adding.sort_unstable();
                 change.replicas = target.iter().chain(&removing).copied().collect();
-                // If the new reassignment adds no replicas, the partition keeps the list of adding replicas from its
-                // ongoing reassignment. The list of removing replicas is kept in the same way.
+                // This reassignment may replace one that is still in progress. If the new reassignment adds no
+                // replicas, the partition keeps its existing list of adding replicas. Likewise, if it removes none, the
+                // partition keeps its existing list of removing replicas.
                 if !removing.is_empty() {
                     change.removing = removing;
                 }
@@ -341,7 +344,8 @@ impl QuorumController {
                 change.replicas.retain(|replica| !state.adding.contains(replica));
                 change.isr.retain(|replica| !state.adding.contains(replica));
                 if change.isr.is_empty() && self.allows_unclean(partition.topic) {
-                    // Make the first replica the ISR, even though it may be missing committed records.
+                    // Make the first replica the only member of the ISR, even though this replica may be missing
+                    // committed records.
                     change.isr.extend(change.replicas.first());
                 }
                 if change.isr.is_empty() {

@@ -49,7 +49,8 @@ const SHUTDOWN_TIMEOUT: Micros = Micros::from_millis(5000);
 pub enum RaftEvent {
     /// A batch of the metadata log has been committed.
     Committed(RecordBatch),
-    /// A snapshot of the committed log, which replaces everything that was delivered before.
+    /// A snapshot of the committed metadata log. The snapshot replaces all records that the Raft client has delivered
+    /// before.
     Snapshot {
         /// The offset of the last record that the snapshot covers.
         last: Offset,
@@ -118,7 +119,8 @@ pub struct RaftClient {
     pub(super) voter_change: Option<VoterChange>,
     /// The offset of the next committed record to deliver.
     pub(super) next_to_deliver: Offset,
-    /// The epoch and timestamp of the last record that was delivered.
+    /// The epoch and timestamp of the last committed record that the Raft client has delivered to its controller or
+    /// broker.
     pub(super) last_delivered: Option<(LeaderEpoch, Timestamp)>,
     /// The snapshot that is being fetched from the leader, and the number of bytes received so far.
     pub(super) fetching: Option<(OffsetAndEpoch, u64)>,
@@ -289,7 +291,7 @@ impl RaftClient {
         Ok(leader.append(batch, env.now + self.config.append_linger))
     }
 
-    /// Resigns the Raft leadership, if this node has it, after the quorum controller on this node has failed
+    /// Called when the quorum controller on this node has failed. If this node is the Raft leader, it resigns
     /// (`resign`).
     pub fn resign(&mut self, env: &mut Env<'_>) {
         if matches!(self.role, Role::Leader(_)) {
@@ -337,8 +339,8 @@ impl RaftClient {
             }
             Role::Leader(leader) => leader.deadline(self.rules.check_quorum.resigns(self.voters.now().len())),
         };
-        // The simulator calls this function after every event on a broker, and plain loops are several times faster
-        // here than one chained iterator.
+        // This function uses plain loops because they are several times faster here than one chained iterator. Speed
+        // matters because the simulator calls the function after every event on a broker.
         let mut first = self.network.deadline(self.last_poll);
         let mut consider = |at: Time| {
             if at > self.last_poll && at < first {
@@ -353,8 +355,8 @@ impl RaftClient {
         (first != Time::NEVER).then_some(first)
     }
 
-    /// Does the work of the node's current Raft role, repeats that while the role changes, and delivers committed
-    /// records.
+    /// Does the work of the node's current Raft role. If that work changes the role, does the work of the new role too,
+    /// until the role stays the same. Then delivers the committed records.
     pub(super) fn poll(&mut self, env: &mut Env<'_>) {
         if self.log.is_none() {
             return;
@@ -523,7 +525,8 @@ impl RaftClient {
         }
     }
 
-    /// Sends a request to a peer, unless a request to it is in flight or its retry backoff has not passed.
+    /// Sends a request to a peer. Does nothing if another request to that peer is in flight, or if the peer's retry
+    /// backoff has not ended.
     pub(super) fn maybe_send(
         &mut self,
         to: NodeId,

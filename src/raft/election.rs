@@ -112,7 +112,8 @@ impl RaftClient {
         }
     }
 
-    /// Ends the pre-vote or election if the votes so far decide it. A single voter wins with its own vote.
+    /// Ends the pre-vote or the election if the votes received so far determine the result. In a quorum of one voter,
+    /// that voter wins with its own vote.
     pub(super) fn count_votes(&mut self, env: &mut Env<'_>) {
         let voters = self.voters.now().len();
         match &self.role {
@@ -136,7 +137,8 @@ impl RaftClient {
         self.transition_in_memory(role);
     }
 
-    /// Handles a lost or timed-out election: backs off or starts the next one. Returns whether the role changed.
+    /// Called when this node has lost an election, or the election has timed out. The node backs off or starts the next
+    /// election. Returns whether the node's role changed.
     pub(super) fn lose_election(&mut self, env: &mut Env<'_>) -> bool {
         let rule = self.rules.lost_election;
         env.note(|| Note::Ruled(Decided::by(rule)));

@@ -2,7 +2,7 @@
 //!
 //! 1. The log end offset of each voter, taken from its fetches. An offset that a majority has reached is committed, but
 //!    only once a record of the leader's own epoch is committed.
-//! 2. The voters that have fetched recently. Without a majority of them the leader resigns (rule `check-quorum`).
+//! 2. The voters that have fetched recently. If these are not a majority, the leader resigns (rule `check-quorum`).
 //! 3. The batches to append. They accumulate until the oldest has waited for `append.linger.ms`.
 
 use super::{QuorumConfig, Voter};
@@ -65,7 +65,8 @@ pub struct LeaderState {
     pub unheard: BTreeSet<BrokerId>,
     /// The time at which the quorum leader next decides which voters must be sent BeginQuorumEpoch again.
     pub tells_again_at: Time,
-    /// The time at which the leader resigns unless a majority of the voters has fetched.
+    /// The check-quorum deadline: the leader resigns at this time, unless a majority of the voters has fetched from it
+    /// before then.
     pub check_until: Time,
     /// The voters that have fetched since the check-quorum timer was last reset.
     fetched: BTreeSet<BrokerId>,
@@ -190,7 +191,8 @@ impl LeaderState {
         }
     }
 
-    /// Returns the last high watermark sent to a replica, if it was sent over this connection.
+    /// Returns the last high watermark that the leader sent to a replica. Returns `None` if the leader did not send it
+    /// over this connection.
     pub(super) fn high_watermark_sent(&self, id: BrokerId, over: ConnectionId) -> Option<Offset> {
         let known = self.voters.iter().chain(&self.observers).find(|known| known.id == id)?;
         known.told.filter(|(connection, _)| *connection == over).map(|(_, committed)| committed)
@@ -211,8 +213,8 @@ impl LeaderState {
         }
     }
 
-    /// Returns the highest offset that a majority of the voters has reached. Returns `None` until that offset is past
-    /// the first record of the leader's epoch.
+    /// Returns the highest offset that a majority of the voters has reached. Returns `None` as long as the majority has
+    /// not replicated the first record of the leader's epoch.
     pub fn committed(&self, planted: PlantedInQuorum) -> Option<Offset> {
         let ends = self.voters.iter().map(|voter| voter.end.unwrap_or(Offset::NONE));
         let least = if planted.commits_old_epochs() { Offset::ZERO } else { self.epoch_start };

@@ -38,8 +38,8 @@ pub struct MetadataLog {
 pub enum Reader {
     /// The fetcher's log is a prefix of this log, so it can continue to fetch.
     GoesOn,
-    /// The fetcher's log diverges from the leader's. Holds the leader's newest epoch that is not greater than the epoch
-    /// of the fetcher's last record, and the end offset of that epoch.
+    /// The fetcher's log diverges from the leader's log. The value is an epoch and its end offset in the leader's log.
+    /// That epoch is the newest one that is not greater than the epoch of the fetcher's last record.
     Diverges(OffsetAndEpoch),
     /// The fetcher must fetch this snapshot first.
     NeedsSnapshot(OffsetAndEpoch),
@@ -97,8 +97,8 @@ impl MetadataLog {
         &self.log
     }
 
-    /// Returns the log end offset and the leader epoch of the last record. If the log is empty, both come from its
-    /// latest snapshot.
+    /// Returns the log end offset and the leader epoch of the last record. If the log is empty, both values come from
+    /// the latest snapshot.
     pub fn end(&self) -> OffsetAndEpoch {
         let offset = self.log.end_offset();
         let of_snapshot = || self.latest_snapshot().filter(|id| id.offset == offset).map(|id| id.epoch);

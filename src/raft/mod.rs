@@ -42,5 +42,5 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-/// The behaviours that differ between Kafka releases. The Raft client uses some of them.
+/// The set of all behaviours that differ between Kafka releases. The Raft client reads only some of these behaviours.
 pub use crate::rules::Rules as QuorumRules;

@@ -8,7 +8,7 @@ use crate::time::Time;
 pub(super) struct Peer {
     /// The request that is waiting for a response.
     pub in_flight: Option<CallId>,
-    /// Whether the in-flight request was sent in an earlier role, so that its response is ignored.
+    /// Whether this node sent the in-flight request before its Raft role last changed. If so, the response is ignored.
     pub is_forgotten: bool,
     /// No request is sent to the peer before this time.
     pub backs_off_until: Time,
@@ -42,7 +42,8 @@ impl Peers {
         self.0.iter().map(|(_, peer)| peer)
     }
 
-    /// Clears all backoffs and marks in-flight requests to be ignored, after a role change (`resetConnections`).
+    /// Called after the node's Raft role has changed (`resetConnections`). Clears all backoffs, and marks the in-flight
+    /// requests so that their responses are ignored.
     pub fn forget_requests(&mut self) {
         for (_, peer) in &mut self.0 {
             (peer.backs_off_until, peer.is_forgotten) = (Time::ZERO, true);

@@ -75,8 +75,8 @@ impl RaftClient {
     fn send_auto_join(&mut self, leader: NodeId, env: &mut Env<'_>) {
         let epoch = self.election.epoch;
         let next = env.now + self.config.fetch_timeout;
-        // In a new quorum epoch, the controller fetches for one fetch timeout before it first tries to add itself as a
-        // voter.
+        // When a new quorum epoch starts, the controller only fetches for the duration of one fetch timeout. After that
+        // it makes its first attempt to add itself as a voter.
         let (of, at) = *self.pending_requests.next_attempt.get_or_insert((epoch, next));
         if of != epoch {
             self.pending_requests.next_attempt = Some((epoch, next));
@@ -90,8 +90,8 @@ impl RaftClient {
             Some(old) => RemoveRaftVoterRequest { voter: old.id, directory: old.directory }.into(),
             None => {
                 let voter = Voter { id: self.own, node, directory: self.directory };
-                // Committing the voter change may need this node's fetches, so AddRaftVoter must not wait for the
-                // commit.
+                // The AddRaftVoter response must not wait until the voter change is committed. The commit may need
+                // fetches from this node, and the node cannot fetch while it waits for that response.
                 AddRaftVoterRequest { voter, ack_when_committed: Some(false) }.into()
             }
         };

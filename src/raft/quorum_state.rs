@@ -37,7 +37,7 @@ pub struct Election {
 pub enum Role {
     /// The node knows no leader and waits for one.
     Unattached {
-        /// The time at which the election timeout expires. Never, for an observer.
+        /// The time at which the election timeout expires. On an observer, this timeout never expires.
         until: Time,
     },
     /// The node sends pre-vote requests to find out whether it could win an election (KIP-996).
@@ -78,7 +78,7 @@ pub struct Campaign {
 }
 
 impl Campaign {
-    /// Returns whether a majority of the `voters` voters has granted its vote.
+    /// Returns whether a majority of the voters has granted its vote. `voters` is the total number of voters.
     pub fn is_won(&self, voters: usize) -> bool {
         self.granted.len() > voters / 2
     }
@@ -202,7 +202,8 @@ impl Election {
 /// The role that a restarted quorum node had before the restart, which determines its initial Raft role.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Start {
-    /// The node was the leader of this epoch. It must resign, because it does not know what was committed.
+    /// The node was the leader of this epoch before it restarted. It must resign, because it does not know which
+    /// records were committed.
     WasLeader,
     /// The node has voted for itself in this epoch.
     WasCandidate,

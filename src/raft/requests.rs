@@ -122,7 +122,7 @@ impl RaftClient {
         if request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)) {
             return answer(self, Some(KafkaError::InvalidVoterKey), false);
         }
-        // A newer epoch is adopted even from a pre-vote request.
+        // A node moves to a newer epoch even if it learns of that epoch from a pre-vote request.
         if request.epoch > self.election.epoch {
             self.become_unattached(request.epoch, env);
         }
@@ -337,8 +337,8 @@ impl RaftClient {
         }
     }
 
-    /// Fetches from the leader. An observer that knows no leader fetches from a random voter. Whether a voter does that
-    /// too depends on rule `leaderless-voter`.
+    /// Fetches from the quorum leader. An observer that does not know the leader fetches from a random voter. Whether a
+    /// voter without a known leader does the same depends on the Kafka release (rule `leaderless-voter`).
     pub(super) fn fetch(&mut self, env: &mut Env<'_>) {
         let known = self.election.leader.and_then(|leader| self.config.node(leader));
         let is_silent = match &self.role {
@@ -459,7 +459,8 @@ impl RaftClient {
         }
     }
 
-    /// Handles a response. Returns any error that is not about the epoch or leader, so that the caller backs off.
+    /// Handles a response to a Raft request. Errors about the epoch or the leader are handled here. Any other error is
+    /// returned, so that the caller backs off.
     fn on_response(&mut self, from: NodeId, response: Response, env: &mut Env<'_>) -> Result<(), KafkaError> {
         let (error, leader, epoch) = match &response {
             Response::Vote(answer) => (answer.error, answer.leader, answer.epoch),

@@ -7,9 +7,9 @@
 //! This snapshot covers all records below offset 42, the last of which has epoch 3. It starts with a SnapshotHeader
 //! record and ends with a SnapshotFooter record. While it is being written or fetched, its name ends in `.part`.
 //!
-//! The oldest snapshot and the log up to the next snapshot are deleted when the log and snapshots together exceed
-//! `metadata.max.retention.bytes`, or when the oldest snapshot is older than `metadata.max.retention.ms`. The latest
-//! snapshot is always kept.
+//! Retention deletes the oldest snapshot, together with the log records that precede the next snapshot. This happens
+//! when the log and snapshots together exceed `metadata.max.retention.bytes`, or when the oldest snapshot is older than
+//! `metadata.max.retention.ms`. The latest snapshot is always kept.
 //!
 //! Left out: the delay of one minute before Kafka removes the file of a deleted snapshot.
 
@@ -88,7 +88,8 @@ fn read_batches(bytes: &Bytes) -> Option<Vec<RecordBatch>> {
     while position < bytes.len() {
         let header = BatchHeader::decode(&bytes[position..])?;
         let (begin, end) = (position + header.length(), position + header.size() as usize);
-        // After a power failure the file may contain zeros, which parse as a batch shorter than its own header.
+        // After a power failure, the file may contain zeros. Zeros parse as a batch whose length is smaller than a
+        // batch header.
         if begin > end || end > bytes.len() {
             return None;
         }
@@ -190,7 +191,8 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Reads the batch with the initial voters from the bootstrap snapshot, if formatting wrote one.
+    /// Reads the batch that lists the initial voters from the bootstrap snapshot, if such a snapshot was written when
+    /// the disk was formatted.
     ///
     /// # Errors
     /// If the disk fails.

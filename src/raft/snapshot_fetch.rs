@@ -1,7 +1,7 @@
 //! How the Raft client creates snapshots, fetches them from the leader, and deletes old ones
 //! (`KafkaRaftClient.handleFetchSnapshot…`, `createSnapshot`).
 //!
-//! 1. The leader responds to a fetch from a replica that is too far behind with the id of its latest snapshot.
+//! 1. When a replica that is too far behind sends a fetch, the leader responds with the id of its latest snapshot.
 //! 2. The replica fetches that snapshot in chunks, and fetches no records in the meantime.
 //! 3. The replica restarts its log at the end of the snapshot, and loads the cluster metadata from the snapshot.
 
@@ -141,8 +141,9 @@ impl RaftClient {
         self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// Delivers the latest snapshot if nothing has been delivered yet, or if the next record to deliver is below the
-    /// log start offset. Returns false if the client has failed or the snapshot cannot be read.
+    /// Delivers the latest snapshot to the process that owns the Raft client, if that process needs it. It does if it
+    /// has received nothing yet, or if the next record that it needs is below the log start offset. Returns false if
+    /// the client has failed or the snapshot cannot be read.
     pub(super) fn deliver_snapshot_if_needed(&mut self, env: &mut Env<'_>) -> bool {
         let Some((log, committed)) = self.log.as_ref().zip(self.high_watermark) else { return true };
         if self.failed {

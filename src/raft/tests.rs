@@ -88,7 +88,7 @@ impl Quorum {
         let network = Network::new(Era::parse(release).expect("a release"), voters + readers + 1);
         let mut quorum = Quorum { network, config, settings: Vec::new() };
         for node in 1..=voters + readers {
-            // Give each node its own random seed, or all would pick the same election timeouts.
+            // Give each node its own random seed. Otherwise all nodes would pick the same election timeouts.
             quorum.network.envs[node].entropy.0 = 7_919 * node as u64 * 104_729;
             quorum.start(node);
         }
@@ -527,7 +527,8 @@ fn a_controller_joins_the_quorum_automatically_from_4_2_on() {
     assert_eq!(quorum.remove(4, directory), None);
     quorum.network.run(10_000);
     assert_eq!(quorum.voters(4), [1, 2, 3, 4], "it comes back while it runs");
-    // With a new disk, the controller first removes the voter with its old directory id.
+    // A controller that restarts with a new disk first removes its own old entry, which has the old directory id, from
+    // the voter set.
     quorum.network.kill(4);
     quorum.network.envs[4].disk = Default::default();
     quorum.start(4);

@@ -1,9 +1,9 @@
 //! The online upgrade from a static to a dynamic quorum, which raises `kraft.version` from 0 to 1
 //! (`LeaderState.maybeAppendUpgradedKRaftVersion`, KAFKA-16538, from 4.1 on).
 //!
-//! The leader writes the voter set to the log, with the directory id of each voter. It learns these ids from the
-//! voters' fetches; in Kafka, voters also send UpdateRaftVoter. A voter that has not fetched from this leader is not
-//! known to support level 1.
+//! The leader writes the voter set to the log, with the directory id of each voter. The leader learns these ids from
+//! the voters' fetches. (In Kafka, voters also send UpdateRaftVoter.) Until a voter has fetched from the current
+//! leader, the leader does not know whether that voter supports `kraft.version` 1.
 
 use super::Voter;
 use super::client::RaftClient;

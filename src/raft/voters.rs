@@ -136,7 +136,7 @@ pub fn format(own: BrokerId, voters: &[Voter], disk: &mut dyn Disk) -> Result<()
     Ok(())
 }
 
-/// Returns the file name of the bootstrap snapshot, which formatting writes.
+/// Returns the file name of the bootstrap snapshot, which is written when the disk is formatted.
 pub(super) fn bootstrap_snapshot_name() -> String {
     super::snapshot::file_name(super::OffsetAndEpoch::default())
 }

@@ -76,8 +76,8 @@ pub struct TransactionCoordinator {
     writes: WriteQueue<Pending>,
     /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
     failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
-    /// The InitProducerId requests that wait for a new producer id, keyed by the number that identifies the allocation
-    /// of that id.
+    /// The InitProducerId requests that are waiting for a new producer id. The key is the number of the allocation that
+    /// will supply the id.
     pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
@@ -150,7 +150,8 @@ impl TransactionCoordinator {
     /// Returns the coordinator epoch of the partition that a transactional id maps to.
     ///
     /// # Errors
-    /// If the transactional id is not valid, or this broker is not its coordinator, or is still loading it.
+    /// If the transactional id is not valid, if this broker is not the id's coordinator, or if the broker is still
+    /// loading the id's partition.
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
         match self.owned.get(partition_for(id, self.partitions)) {
             _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
@@ -176,8 +177,8 @@ impl TransactionCoordinator {
 
     /// Queues the CompleteCommit or CompleteAbort record of a transition that `send_markers` started.
     ///
-    /// The transaction's state is not checked again, because the coordinator may have reloaded the partition in the
-    /// meantime, in the same coordinator epoch.
+    /// This function does not check the transaction's state again. Since the transition started, the coordinator may
+    /// have reloaded the partition in the same coordinator epoch.
     fn store_completion(&mut self, id: &Name, epoch: LeaderEpoch, next: TransitMetadata) {
         if let Some(metadata) = self.ids.get_mut(id) {
             metadata.pending = Some(next.state);
@@ -204,7 +205,7 @@ impl TransactionCoordinator {
         let version = i16::from(self.transaction_version > 0);
         let record = next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version));
         let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
-        // The append uses the transaction timeout as its own timeout.
+        // The append to the transaction log times out after the transaction timeout.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
         let write = Store {
             ticket,
@@ -221,8 +222,8 @@ impl TransactionCoordinator {
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
         let Some(Pending { id, epoch, next, response }) = self.writes.complete(ticket) else { return };
         let stored = match self.epoch_for(&id) {
-            // The append counts only if the coordinator epoch is unchanged: this broker may have lost the partition and
-            // regained it.
+            // Apply the result of the append only if the coordinator epoch is unchanged. During the append, this broker
+            // may have lost the leadership of the partition and regained it.
             Ok(current) if current == epoch => stored.map_err(append_error),
             _ => return self.respond(response, Err(KafkaError::NotCoordinator), env),
         };
@@ -246,8 +247,8 @@ impl TransactionCoordinator {
                 let fences = matches!(response, PendingResponse::Successor(_) | PendingResponse::NoResponse)
                     && next.state == TransactionState::PrepareAbort;
                 if fences && self.era.rules.coordinators_abort.raises_before_writing(next.client_version) {
-                    // No producer was given the bumped producer epoch, so the coordinator's next attempt to fence the
-                    // producer reuses that epoch.
+                    // No producer has been given the bumped producer epoch. The coordinator can therefore reuse that
+                    // epoch in its next attempt to fence the producer.
                     (metadata.now.producer, metadata.has_failed_fence) = (next.producer, true);
                 }
                 let completes =
@@ -270,8 +271,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Abandons the pending changes of a partition that is about to be reloaded. The log decides their outcome, and the
-    /// waiting clients must retry.
+    /// Abandons the pending transaction state changes of a partition that is about to be reloaded. Whether such a
+    /// change takes effect depends on whether the reload finds it in the log. The waiting clients must retry.
     pub(super) fn abandon_changes(&mut self, partition: i32, env: &mut Env<'_>) {
         let partitions = self.partitions;
         self.failed_completions.retain(|(id, ..)| partition_for(id, partitions) != partition);
@@ -280,8 +281,9 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Retries the failed appends of CompleteCommit and CompleteAbort records (`txnLogAppendRetryQueue`). Kafka's
-    /// marker sender thread does this whenever it has other work, and at the latest after `request.timeout.ms`.
+    /// Retries the failed appends of CompleteCommit and CompleteAbort records (`txnLogAppendRetryQueue`). In Kafka, the
+    /// thread that sends transaction markers retries them each time it wakes up for other work, and at the latest after
+    /// `request.timeout.ms`.
     pub(super) fn retry_completions(&mut self) {
         for (id, epoch, next) in std::mem::take(&mut self.failed_completions) {
             if self.epoch_for(&id) == Ok(epoch) {
@@ -290,8 +292,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Responds to the waiting request after a state change is committed, and sends the markers of a prepared
-    /// transaction.
+    /// Called after a state change has been committed. Responds to the waiting request. If the transaction is now
+    /// prepared, also sends its markers.
     fn on_changed(&mut self, id: &Name, epoch: LeaderEpoch, response: PendingResponse, env: &mut Env<'_>) {
         let Some(metadata) = self.ids.get_mut(id) else { return };
         let (state, producer) = (metadata.now.state, metadata.now.producer);

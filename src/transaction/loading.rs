@@ -26,9 +26,10 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// How long loading a `__transaction_state` partition takes. Kafka loads on a separate thread, and must connect to
-/// other brokers before it sends transaction markers. By then those brokers have learnt of the same leader election, as
-/// the leader epochs of markers in recordings of real clusters show.
+/// How long it takes to load a `__transaction_state` partition. Kafka loads on a separate thread, and must connect to
+/// other brokers before it sends transaction markers. That takes long enough for the other brokers to learn of the
+/// leader election that caused the loading. The leader epochs of markers in recordings of real clusters show this
+/// order.
 const LOADING: Micros = Micros::from_millis(5);
 
 impl TransactionCoordinator {
@@ -42,7 +43,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Handles a change in the metadata log to a partition that this broker leads. The partition may be reloaded.
+    /// Handles a change that the metadata log reports for a `__transaction_state` partition that this broker leads. The
+    /// coordinator may reload the partition as a result.
     pub(crate) fn on_change(&mut self, partition: i32, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let Some(is_new) = self.owned.get(partition).map(|(_, current)| current != epoch) else { return };
         if env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new)) {

@@ -2,10 +2,11 @@
 //!
 //! 1. Each partition's marker is queued until the partition's leader is known. A broker is sent all its queued markers
 //!    together, one request at a time.
-//! 2. A deleted partition needs no marker. A marker that the leader cannot write is sent again, to the leader at that
-//!    time. So are the markers of a lost request, although the first copy may still arrive.
-//! 3. If a leader knows a newer producer epoch or coordinator epoch, sending stops. The transaction keeps its state
-//!    until the coordinator moves.
+//! 2. A deleted partition needs no marker. If a leader cannot write a marker, the marker is sent again, to whichever
+//!    broker is the leader by then. The markers of a lost request are also sent again, although that request may still
+//!    arrive.
+//! 3. If a leader knows a newer producer epoch or coordinator epoch, the coordinator stops sending the markers. The
+//!    transaction then stays in its current state until another coordinator takes over.
 //! 4. When all partitions have acknowledged their markers, the transaction is complete.
 
 use crate::error::KafkaError;
@@ -56,8 +57,8 @@ pub struct Markers {
     pending: BTreeMap<Arc<str>, PendingMarkers>,
 }
 
-/// Transactional ids, each with a coordinator epoch. When they describe a WriteTxnMarkers request, they are in the
-/// order of its markers.
+/// A list of transactional ids, each with a coordinator epoch. If the list describes a WriteTxnMarkers request, its
+/// entries are in the same order as the markers in that request.
 pub type Told = Vec<(Arc<str>, i32)>;
 
 impl Markers {
@@ -83,8 +84,8 @@ impl Markers {
         self.pending.values().any(|pending| !pending.queued.is_empty() || pending.left.is_empty())
     }
 
-    /// Drops the markers of deleted partitions. Returns the brokers for which markers are queued, and removes and
-    /// returns the transactions that have no markers left to write.
+    /// Drops the markers of deleted partitions. Returns the brokers for which markers are queued. Also returns the
+    /// transactions that have no markers left to write, and stops tracking those transactions.
     pub fn look(&mut self, leads: impl Fn(TopicPartition) -> Leads) -> (BTreeSet<NodeId>, Told) {
         let mut nodes = BTreeSet::new();
         for pending in self.pending.values_mut().filter(|pending| !pending.queued.is_empty()) {

@@ -11,8 +11,9 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::collections::BTreeSet;
 
-/// The producer epoch of a transactional id that has no producer yet. In the field `last_epoch`, which holds the
-/// previous producer epoch, it means that the coordinator accepts no retry with a previous epoch.
+/// The special producer epoch of a transactional id that has no producer yet. This value is also used in the field
+/// `last_epoch`, which holds the previous producer epoch. There it means that the coordinator accepts no retry with a
+/// previous epoch.
 pub const NO_EPOCH: i16 = -1;
 /// The maximum epoch that the coordinator gives to a producer. The one epoch above it is reserved for fencing that
 /// producer.
@@ -28,7 +29,7 @@ pub struct TransitMetadata {
     /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The producer epoch before the latest bump, if the producer was using that epoch. The coordinator accepts a
-    /// retried request that still has it.
+    /// retried request that still carries this previous epoch.
     pub last_epoch: i16,
     /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
@@ -218,7 +219,8 @@ impl TransactionMetadata {
                 let last_epoch = if known.is_some() { epoch } else { NO_EPOCH };
                 Ok(TransitMetadata { producer: (new, 0), last_epoch, previous_id: Some(id), ..empty })
             }
-            // `prepareIncrementProducerEpoch` throws for an exhausted epoch, even if the request is only a retry.
+            // Kafka's `prepareIncrementProducerEpoch` throws if the producer epoch has reached its maximum, even if the
+            // request is only a retry.
             _ if self.now.is_exhausted() => Err(KafkaError::UnknownServerError),
             _ => {
                 let (epoch, last_epoch) = match known {
@@ -315,8 +317,8 @@ impl TransactionMetadata {
         let (own_id, own_epoch) = self.now.producer;
         let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
         if bumps {
-            // A pending state transition is checked before the producer epoch, because that transition may bump the
-            // epoch to the one in the request.
+            // Check for a pending state transition before checking the request's producer epoch. The request may
+            // already carry the bumped epoch that the pending transition will set.
             busy?;
         }
         // With `transaction.version` 2 each transaction has its own producer epoch, so an EndTxn request with the
@@ -356,8 +358,8 @@ impl TransactionMetadata {
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
-            // The coordinator aborts the transaction on its own initiative. No producer was given the bumped epoch, so
-            // no request is accepted as a retry.
+            // The coordinator aborts the transaction on its own initiative. No producer has been given the bumped
+            // epoch, so the coordinator must not accept any later request as a retry.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             // The commit marker would need an epoch above the maximum, so Kafka throws an exception.
             true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
@@ -445,7 +447,7 @@ mod tests {
             (CompleteAbort, Ok((Empty, (7, 4)))),
             (PrepareCommit, Err(KafkaError::ConcurrentTransactions)),
             (PrepareAbort, Err(KafkaError::ConcurrentTransactions)),
-            // The open transaction is aborted before the epoch is bumped.
+            // The coordinator aborts the open transaction before it bumps the producer epoch.
             (Ongoing, Ok((TransactionState::PrepareEpochFence, (7, 3)))),
         ] {
             let next = known(state, 0).init(None, MINUTE, NOW, none);
@@ -538,7 +540,7 @@ mod tests {
         assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(KafkaError::InvalidTxnState));
         // No partition was added after the commit, and the producer sends an abort to get a new producer epoch.
         assert!(matches!(end(&known(CompleteCommit, 2), 3, false), Ok(Ended::Prepare(_))));
-        // The first transaction of a transactional id ends before any partition was added.
+        // The first transaction of a transactional id ends without any partition having been added to it.
         assert!(matches!(end(&known(Empty, 0), 3, false), Ok(Ended::Prepare(_))));
     }
 

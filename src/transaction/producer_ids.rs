@@ -4,8 +4,9 @@
 //! A broker owns a block of 1000 ids that the control plane has reserved for it. When the block is used up, a request
 //! waits for the next block, or fails after `request.timeout.ms` (rule `missing-producer-ids`).
 //!
-//! EndTxn, and an abort by the coordinator, do not wait: they fail with COORDINATOR_LOAD_IN_PROGRESS while the broker
-//! requests a block, and succeed when they are retried (`RPCProducerIdManager.generateProducerId`).
+//! EndTxn requests, and aborts that the coordinator starts itself, do not wait for the next block. They fail with
+//! COORDINATOR_LOAD_IN_PROGRESS while the broker requests a block, and succeed when they are retried
+//! (`RPCProducerIdManager.generateProducerId`).
 //!
 //! Left out: up to 2.8 a broker claims its first block when it starts, and from 3.0 on it requests the next block when
 //! 90 percent of the current one are used. Here a broker requests a block when it needs an id and has none.
@@ -19,10 +20,10 @@ use std::ops::Range;
 /// The requester of a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Wanted {
-    /// A producer without a transactional id requests the producer id. The InitProducerId response carries the new id
-    /// and this producer epoch.
+    /// The producer id is for a producer that has no transactional id. The InitProducerId response will carry the new
+    /// id and this producer epoch.
     ByProducer(ReplyTo, i16),
-    /// The transaction coordinator requests the producer id. The number identifies the request that needs it.
+    /// The producer id is for the transaction coordinator. The number identifies the pending request that needs the id.
     ByCoordinator(u64),
 }
 
@@ -37,11 +38,11 @@ pub(crate) struct ProducerIds {
     was_empty: bool,
     /// When the outstanding request for a block of producer ids was sent to ZooKeeper or the controller.
     requested_at: Option<Time>,
-    /// The time of the most recent of these events: a request for a producer id, or the result of allocating a block of
-    /// ids.
+    /// The last time at which a producer id was requested, or at which the result of allocating a block of ids arrived,
+    /// whichever is later.
     last_event_at: Time,
-    /// The allocated producer ids, or errors, that the transaction coordinator has not collected yet, each with the
-    /// number of its request.
+    /// The results of producer id allocations that the transaction coordinator has not collected yet. Each result is a
+    /// producer id or an error, and is paired with the number of its allocation request.
     for_coordinator: Vec<(u64, Result<i64, KafkaError>)>,
 }
 
@@ -53,8 +54,8 @@ impl ProducerIds {
     pub(crate) fn on_request(&mut self, wanted: Wanted, timeout: Micros, env: &mut Env<'_>) {
         self.last_event_at = env.now;
         if let Some(since) = self.requested_at.filter(|_| self.waiting.is_empty() && timeout > Micros::ZERO) {
-            // The broker repeats its request for a block of producer ids after each timeout, so compute when the
-            // current attempt started.
+            // Compute when the current attempt to get a block of producer ids started. The broker starts a new attempt
+            // each time its request times out.
             let times = (env.now.0 - since.0) / timeout.0;
             self.requested_at = Some(Time(since.0 + times * timeout.0));
         }
@@ -71,14 +72,14 @@ impl ProducerIds {
         self.free.next()
     }
 
-    /// Takes the producer ids, or errors, that have become available for the transaction coordinator since the last
-    /// call.
+    /// Removes and returns the results of the producer id allocations that have finished since the last call. Each
+    /// result is a producer id or an error, for the transaction coordinator.
     pub(crate) fn take_for_coordinator(&mut self) -> Vec<(u64, Result<i64, KafkaError>)> {
         std::mem::take(&mut self.for_coordinator)
     }
 
-    /// Returns whether the broker must request a new block of producer ids. After it has returned true, it returns
-    /// false until the result of that request arrives.
+    /// Returns whether the broker must request a new block of producer ids. This function returns true only once per
+    /// request: later calls return false until the result of the request arrives.
     pub(crate) fn take_wish(&mut self) -> bool {
         let wants = (self.was_empty || !self.waiting.is_empty()) && self.requested_at.is_none();
         if wants {
@@ -87,15 +88,16 @@ impl ProducerIds {
         wants
     }
 
-    /// Returns the time at which the requests that wait for a producer id time out. A request that arrives after that
-    /// time waits for the following timeout.
+    /// Returns the time at which the requests that are waiting for a producer id time out. A request that arrives after
+    /// that time is subject to the next timeout instead.
     #[inline]
     pub(crate) fn gives_up_at(&self, timeout: Micros) -> Option<Time> {
         let since = self.requested_at.filter(|_| !self.waiting.is_empty() && timeout > Micros::ZERO)?;
         Some(since + timeout)
     }
 
-    /// Fails the requests that wait for a producer id with `error`, if the request for a block of ids has timed out.
+    /// If the broker's request for a block of producer ids has timed out, fails all requests that are waiting for a
+    /// producer id. They fail with `error`.
     #[inline]
     pub(crate) fn on_wake(&mut self, timeout: Micros, error: KafkaError, env: &mut Env<'_>) {
         if self.gives_up_at(timeout).is_none_or(|at| at > env.now) {

@@ -1,11 +1,13 @@
 //! Handles the requests that producers, partition leaders and admin clients send to the transaction coordinator.
 //!
-//! | request                             | versions before | since | changed error code                                         |
-//! |-------------------------------------|-----------------|-------|------------------------------------------------------------|
-//! | InitProducerId                      | up to 3         | 4     | INVALID_PRODUCER_EPOCH became PRODUCER_FENCED (KIP-588)    |
-//! | AddPartitionsToTxn, AddOffsetsToTxn | up to 1         | 2     | as InitProducerId                                          |
-//! | EndTxn                              | up to 1         | 2     | as InitProducerId                                          |
-//! | AddPartitionsToTxn, to verify       | 4               | 5     | INVALID_TXN_STATE became TRANSACTION_ABORTABLE (KIP-890)   |
+//! Some error codes depend on the version of the request:
+//!
+//! | request                             | old versions | new from | change of the error code                                 |
+//! |-------------------------------------|--------------|----------|----------------------------------------------------------|
+//! | InitProducerId                      | up to 3      | 4        | INVALID_PRODUCER_EPOCH became PRODUCER_FENCED (KIP-588)  |
+//! | AddPartitionsToTxn, AddOffsetsToTxn | up to 1      | 2        | as InitProducerId                                        |
+//! | EndTxn                              | up to 1      | 2        | as InitProducerId                                        |
+//! | AddPartitionsToTxn, to verify       | 4            | 5        | INVALID_TXN_STATE became TRANSACTION_ABORTABLE (KIP-890) |
 
 use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
@@ -35,8 +37,8 @@ const OTHERS_FENCED_SINCE: i16 = 2;
 /// The first version of AddPartitionsToTxn that supports TRANSACTION_ABORTABLE.
 const ABORTABLE_SINCE: i16 = 5;
 
-/// Whether the transaction coordinator checks for a pending state transition before it checks the producer id and
-/// epoch, when a request adds partitions to a transaction.
+/// The order of two checks when a request adds partitions to a transaction. True if the transaction coordinator first
+/// checks for a pending state transition, and then checks the producer id and epoch.
 const CHECKS_PENDING_FIRST: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// What a request adds to a transaction. This determines the type of the response.
@@ -97,8 +99,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Handles InitProducerId for a known transactional id. Returns false, and does nothing, if the epochs are
-    /// exhausted and there is no `new_id`.
+    /// Handles InitProducerId for a known transactional id. If the producer epoch has reached its maximum and `new_id`
+    /// has no new producer id, does nothing and returns false.
     fn init(
         &mut self,
         requester: Requester,
@@ -143,7 +145,8 @@ impl TransactionCoordinator {
         let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
         let rule = self.era.rules.failed_fence;
         let mut producer = metadata.now.producer;
-        // No client request is involved, so the cluster's `transaction.version` applies.
+        // This transaction is not ended by a client request, so the cluster's `transaction.version` decides how it
+        // ends.
         let version = self.transaction_version;
         let mut next_id = None;
         if fences {

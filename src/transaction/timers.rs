@@ -1,8 +1,8 @@
 //! Aborts timed-out transactions and expires unused transactional ids (`abortTimedOutTransactions`,
 //! `enableTransactionalIdExpiration`).
 //!
-//! Both checks run periodically, not at the exact deadline: a transaction with a one-minute timeout may last nearly
-//! two.
+//! Both checks run periodically, not at the exact deadline. A transaction with a one-minute timeout may therefore stay
+//! open for nearly two minutes.
 
 use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::producer_ids::ProducerIds;
@@ -36,8 +36,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Runs the transaction coordinator's periodic tasks without access to new producer ids. A timed-out transaction
-    /// whose abort needs a new producer id stays open.
+    /// Runs the transaction coordinator's periodic tasks, but cannot allocate new producer ids. If aborting a timed-out
+    /// transaction would need a new producer id, that transaction stays open.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         self.run_tasks(&mut ProducerIds::default(), env);
     }
@@ -46,8 +46,8 @@ impl TransactionCoordinator {
     pub(crate) fn run_tasks(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         while let Some(task) = self.timers.pop_due(env.now) {
             match task {
-                // Nothing is left to do: the broker has already loaded the `__transaction_state` partitions before this
-                // call.
+                // The task needs no work here, because the broker loads the `__transaction_state` partitions before it
+                // calls this function.
                 Task::Load => {}
                 Task::AbortTimedOut => self.abort_timed_out(ids, env),
                 Task::RemoveExpired => self.remove_expired(env),
@@ -65,7 +65,7 @@ impl TransactionCoordinator {
         for id in late {
             env.note(|| Note::Transaction(id.clone(), TransactionNote::TimedOut));
             let fences = env.decide(self.era.rules.timed_out_transaction, |rule| rule.fences());
-            // If the abort fails, the transaction is found again in the next interval.
+            // If the abort fails, the next periodic check finds the timed-out transaction again.
             let _ = self.abort(&id, fences, PendingResponse::NoResponse, ids, env);
         }
     }

@@ -44,7 +44,8 @@ fn illegal<T>(message: impl Into<String>) -> Result<T, Thrown> {
     Err(Thrown::IllegalState(message.into()))
 }
 
-/// Computes the constrained sticky assignment as releases 2.5.1 to 2.8 do, by member capacity.
+/// Computes the sticky assignment for members with equal subscriptions, with the capacity-based algorithm of Kafka
+/// 2.5.1 to 2.8.
 pub(super) fn assign_by_capacity<'a>(
     group: &Group<'a>,
     claimed: Claimed<'a>,
@@ -121,7 +122,8 @@ pub(super) fn assign_by_capacity<'a>(
     Ok(ConstrainedAssignment { assigned, transferring })
 }
 
-/// Computes the constrained sticky assignment as releases from 3.0 on do, by quota.
+/// Computes the sticky assignment for members with equal subscriptions, with the quota-based algorithm of Kafka 3.0 and
+/// later.
 pub(super) fn assign_by_quota<'a>(
     group: &Group<'a>,
     racks: &RackInfo<'a>,
@@ -172,8 +174,8 @@ struct Quotas<'r, 'a> {
     /// are exactly at the quota and may still get one more partition.
     under_min: Vec<&'a str>,
     at_min: VecDeque<&'a str>,
-    /// Whether the assignor has the fixes of KAFKA-15170: rack-aware assignment counts the members above the minimum
-    /// quota, and partitions with a rack mismatch count as revoked.
+    /// Whether the assignor has the two fixes of KAFKA-15170. First, rack-aware assignment counts the members that are
+    /// above the minimum quota. Second, partitions with a rack mismatch count as revoked.
     fixed_in_3_7_1: bool,
     assigned: Assigned<'a>,
     /// The revoked partitions, each with its previous owner.
@@ -183,7 +185,7 @@ struct Quotas<'r, 'a> {
 }
 
 impl<'a> Quotas<'_, 'a> {
-    /// Decides which of its `owned` partitions a member keeps, and returns them.
+    /// Decides which of the partitions in `owned` a member keeps, and returns the kept partitions.
     fn keep(&mut self, member: &'a str, owned: &[TopicPartition]) -> Vec<TopicPartition> {
         let (mut owned, far): (Vec<_>, Vec<_>) =
             owned.iter().copied().partition(|partition| !self.racks.mismatch(member, *partition));

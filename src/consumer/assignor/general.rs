@@ -16,8 +16,8 @@ use super::{Assigned, Group, Thrown, remove_first};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The previous owner of each partition, with the generation in which it owned the partition. That generation is older
-/// than the current owner's.
+/// The previous owner of each partition, with the group generation in which that member owned the partition. The
+/// current owner of the partition has a newer generation.
 pub(super) type Previous<'a> = JavaMap<TopicPartition, (&'a str, i32)>;
 
 /// Members sorted by their number of partitions, then by member id (`SubscriptionComparator`).
@@ -117,7 +117,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         self.members.get(topic).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns all partitions in the iteration order of the Java `HashMap` that releases up to 2.8 use.
+    /// Returns all partitions in the iteration order of a Java `HashMap`, which is the order that Kafka uses up to 2.8.
     fn in_map_order(&self) -> Vec<TopicPartition> {
         let mut all = JavaSet::default();
         for topic in self.group.partitions.keys() {
@@ -139,8 +139,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
             && topics.all(|topics| Some(topics) == first_topics)
     }
 
-    /// Orders partitions by repeatedly taking one from the group member that has the most. Unassigned partitions come
-    /// last.
+    /// Sorts partitions by repeatedly taking one partition from the group member that has the most partitions left.
+    /// Unassigned partitions come last.
     fn sort_by_load(&self) -> Vec<TopicPartition> {
         let mut left = self.current.clone();
         for (_, partitions) in left.iter_mut() {
@@ -176,7 +176,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         self.group.count(partition.topic).is_some_and(|count| partition.partition < count)
     }
 
-    /// Lets every member keep the partitions that it may still own. Returns the unassigned partitions, in order.
+    /// Leaves each member with those of its current partitions that it is still allowed to own. Returns the unassigned
+    /// partitions, in order.
     fn keep_claims(&mut self, sorted: &[TopicPartition]) -> Vec<TopicPartition> {
         let rule = self.group.era.rules.sticky_assignor;
         let by_partition = rule.maps_partitions();
@@ -253,7 +254,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         for partition in left {
             self.assign_one(partition, false)?;
         }
-        // Leave out of the balancing the partitions that have only one possible owner, and the members that can neither
+        // The balancing ignores two things: partitions that have only one possible owner, and members that can neither
         // give up nor receive a partition.
         let movable = |partition: &TopicPartition| self.members_of(partition.topic).len() >= 2;
         sorted.retain(movable);
@@ -283,7 +284,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         Ok(())
     }
 
-    /// Returns the number of partitions in all topics that a member subscribes to.
+    /// Returns the total number of partitions of the topics that a member subscribes to.
     fn most(&self, member: &str) -> usize {
         let topics = self.topics.get(member).map_or(&[][..], Vec::as_slice);
         topics.iter().map(|topic| self.group.count(*topic).unwrap_or(0) as usize).sum()
@@ -377,8 +378,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         if !may_move {
             return Ok(false);
         }
-        // The partition moves to the subscriber with the fewest partitions. That may not be the same underloaded member
-        // that triggered the move.
+        // The partition moves to the subscriber that has the fewest partitions. That subscriber can differ from the
+        // underloaded member that triggered the move.
         let takes = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
         };
@@ -416,7 +417,8 @@ fn copy<'a>(assigned: &Assigned<'a>) -> Assigned<'a> {
     copy
 }
 
-/// Returns the imbalance of an assignment: the sum of the differences in partition count over all pairs of members.
+/// Returns the imbalance of an assignment. For each pair of members, take the difference between their numbers of
+/// partitions. The imbalance is the sum of these differences.
 fn score(assigned: &Assigned<'_>) -> usize {
     let loads: Vec<usize> = assigned.values().map(Vec::len).collect();
     let pairs = loads
@@ -427,8 +429,8 @@ fn score(assigned: &Assigned<'_>) -> usize {
 }
 
 /// Returns the partitions of `all` that are not in `assigned`. Both lists must be sorted in the same way, because they
-/// are compared in a single pass, as in Kafka. If `assigned` has a duplicate or a partition that is not in `all`, none
-/// of its later entries are matched.
+/// are compared in a single pass, as in Kafka. If `assigned` has a duplicate, or a partition that is not in `all`, then
+/// all later entries of `assigned` are ignored.
 pub(super) fn without(all: &[TopicPartition], assigned: &[TopicPartition]) -> Vec<TopicPartition> {
     let mut next = assigned.iter().peekable();
     let mut left = Vec::new();

@@ -43,7 +43,7 @@ pub struct Subscription {
     pub user_data: Option<Bytes>,
     /// The partitions that the member owns (from 2.4 on, KIP-429).
     pub owned: Vec<TopicPartition>,
-    /// The generation in which the member owned those partitions (from 3.4 on, KIP-792).
+    /// The group generation in which the member owned the partitions that it reports as owned (from 3.4 on, KIP-792).
     pub generation: Option<i32>,
     /// `group.instance.id` (from 2.3 on, KIP-345). It comes from the JoinGroup response, not the encoded subscription.
     pub instance: Option<Arc<str>>,
@@ -51,7 +51,7 @@ pub struct Subscription {
     pub rack: Option<Arc<str>>,
 }
 
-/// The partitions of each topic, each with the racks of its replicas, the leader's first.
+/// The partitions of each topic. Each partition has the racks of its replicas, starting with the rack of the leader.
 pub type PartitionRacks = BTreeMap<Topic, Vec<Vec<Option<Arc<str>>>>>;
 
 /// The partitions assigned to each member, by member id.
@@ -83,7 +83,8 @@ impl fmt::Display for Thrown {
 pub enum RebalanceProtocol {
     /// A member revokes all its partitions before it rejoins.
     Eager,
-    /// A member keeps its partitions while it rejoins, and revokes only those that its new assignment lacks.
+    /// A member keeps its partitions while it rejoins. It revokes only the partitions that are missing from its new
+    /// assignment.
     Cooperative,
 }
 

@@ -60,9 +60,9 @@ impl<'a> PartitionMovements<'a> {
         }
     }
 
-    /// Returns the partition that the sticky assignor should actually move between two members. If a partition of the
-    /// same topic earlier moved between them in the opposite direction, that one is returned. Otherwise `partition` is
-    /// returned.
+    /// Returns the partition that the sticky assignor should actually move from one member to another. This is normally
+    /// `partition`. But if a partition of the same topic has already moved between the two members in the opposite
+    /// direction, the function returns that partition, so that the earlier move is undone.
     pub(super) fn actual(
         &self,
         partition: TopicPartition,

@@ -74,7 +74,8 @@ impl<'a> RackInfo<'a> {
         self.rack(member).is_some_and(|rack| !self.has_replica(rack, partition))
     }
 
-    /// Sorts partitions by how many group members are in a rack with one of the partition's replicas, fewest first.
+    /// Sorts partitions by their number of rack-local group members, in ascending order. A member is rack-local if its
+    /// rack has a replica of the partition.
     pub(super) fn sort_by_members_near(&self, partitions: &mut [TopicPartition]) {
         if !self.members_near.is_empty() {
             partitions.sort_by_key(|partition| self.members_near.get(partition).copied().unwrap_or(0));

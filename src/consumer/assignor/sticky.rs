@@ -17,7 +17,7 @@ use crate::ids::{Topic, TopicPartition};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where a sticky assignor reads the partitions that a member claims to own.
+/// The source from which a sticky assignor learns which partitions a member claims to own.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Claims {
     /// The sticky assignor reads a member's owned partitions from the assignor's user data (`StickyAssignor`).
@@ -33,8 +33,8 @@ pub(super) struct MemberData {
     pub(super) generation: Option<i32>,
 }
 
-/// A sticky assignment, and the partitions in it that change owner. The general algorithm (`general.rs`) does not
-/// compute those partitions.
+/// A sticky assignment, together with the list of its partitions that change owner. The general sticky algorithm
+/// (`general.rs`) does not compute that list.
 pub(super) struct Outcome<'a> {
     pub(super) assigned: Assigned<'a>,
     pub(super) transferring: Option<BTreeMap<TopicPartition, &'a str>>,
@@ -48,8 +48,9 @@ impl Claims {
         }
     }
 
-    /// Returns the partitions that a member claims to own, as Kafka's sticky assignor sees them when it reads the
-    /// member's user data a second time. The first read has consumed the buffer, so the user data appears empty.
+    /// Returns the partitions that a member claims to own, as Kafka's sticky assignor sees them the second time that it
+    /// reads the member's user data. By then the user data appears empty, because the first read has consumed its byte
+    /// buffer.
     fn of_read_bytes(self, subscription: &Subscription) -> MemberData {
         match self {
             Claims::UserData => MemberData { partitions: Vec::new(), generation: None },
@@ -61,7 +62,7 @@ impl Claims {
     }
 }
 
-/// Computes a sticky assignment with the algorithm that the release and the subscriptions select.
+/// Computes a sticky assignment. The algorithm depends on the Kafka release and on the members' subscriptions.
 pub(super) fn assign<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -104,9 +105,10 @@ pub(super) fn assign<'a>(
     Ok(Outcome { assigned, transferring: None })
 }
 
-/// Returns each partition's current and previous owner: the members that claim it with the newest and the second newest
-/// generation (up to 2.8). Up to 2.2 every member that claims a partition counts as a current owner. `read` lists the
-/// members whose user data buffer has already been consumed.
+/// Returns the current and the previous owner of each partition, as Kafka determines them up to 2.8. The current owner
+/// is the member that claims the partition with the newest generation, and the previous owner has the second newest. Up
+/// to 2.2, every member that claims a partition counts as a current owner. `read` lists the members whose user data
+/// buffer has already been consumed.
 fn claims_by_generation<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -153,9 +155,12 @@ fn claims_by_generation<'a>(
     (current, previous)
 }
 
-/// Returns the partitions that each member owns, and the members that were examined before one with a different
-/// subscription was found (`allSubscriptionsEqual`). If all subscriptions are equal, that is every member. Releases
-/// differ in how they treat ownership claims from older generations, and partitions that several members claim.
+/// Returns the partitions that each member owns, and a set of members (`allSubscriptionsEqual`). The members are
+/// examined in order, and the set stops before the first member whose subscription differs. If all subscriptions are
+/// equal, the set has every member.
+///
+/// Releases differ in how they treat ownership claims from older generations, and in how they treat partitions that
+/// several members claim.
 fn owned_partitions<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -214,7 +219,8 @@ fn owned_partitions<'a>(
             continue;
         }
         if generation > *max_generation {
-            // A member with a newer generation invalidates all partition ownership from older generations.
+            // If a member reports a newer generation, all partition ownership that members have claimed from older
+            // generations is discarded.
             owners.clear();
             claimed.doubly.clear();
             for older in newest.drain(..) {
@@ -252,7 +258,8 @@ impl<'a> Claimed<'a> {
     }
 }
 
-/// Returns the partition ownership that members claim from generations older than `max_generation` (from 3.0 on).
+/// Returns the partitions that members claim to own, but only the claims from generations older than `max_generation`
+/// (from Kafka 3.0 on).
 fn older_claims<'a>(group: &Group<'a>, claims: Claims, max_generation: i32) -> Previous<'a> {
     let mut previous: Previous<'a> = JavaMap::default();
     for (member, subscription) in group.subscriptions.iter() {

@@ -1,12 +1,14 @@
 //! Sends a member's requests to its group coordinator, on a separate connection, and dispatches the responses.
 //!
 //! 1. FindCoordinator goes to the least loaded broker. Other requests wait until the coordinator is connected. If the
-//!    connection fails, the coordinator counts as lost. From 1.0 on, a member closes the connection to a coordinator
-//!    that it drops (rule `former-coordinator`).
+//!    connection fails, the coordinator counts as lost. From 1.0 on, a member that marks its coordinator as unknown
+//!    also closes the connection to it (rule `former-coordinator`).
 //! 2. JoinGroup can take as long as the slowest member needs to rejoin, so it has its own timeout (rule
 //!    `join-timeout`).
-//! 3. Only the polling thread handles JoinGroup and SyncGroup responses. Either thread handles the others.
-//! 4. A group leader first requests metadata for the group's topics that it does not subscribe to itself.
+//! 3. Only the polling thread handles JoinGroup and SyncGroup responses. Other responses are handled by the polling
+//!    thread or the heartbeat thread.
+//! 4. Before a group leader assigns partitions, it requests metadata for the topics that only other members subscribe
+//!    to.
 
 use super::RequestPurpose;
 use crate::client::{Readiness, Route};
@@ -124,8 +126,8 @@ impl Consumer {
         }
     }
 
-    /// Removes a finished request from those in flight. Returns its purpose, if the member had sent it to the
-    /// coordinator.
+    /// Removes a finished request from the in-flight requests. Returns the purpose of the request if the group member
+    /// had sent it to the coordinator, and otherwise `None`.
     fn end_call(&mut self, call: CallId) -> Option<RequestPurpose> {
         let calls = &mut self.member_mut().calls;
         let index = calls.iter().position(|(known, _)| *known == call)?;

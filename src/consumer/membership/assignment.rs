@@ -3,8 +3,8 @@
 //!
 //! 1. The leader assigns the partitions of all members. With the cooperative protocol it must not assign a partition to
 //!    one member while another still owns it.
-//! 2. A cooperative member revokes the partitions that its new assignment lacks, and then rejoins so that other members
-//!    can get them.
+//! 2. A cooperative member revokes the partitions that are missing from its new assignment. It then rejoins, so that
+//!    other members can get those partitions.
 
 use super::{Membership, Name, RebalanceEvent};
 use crate::consumer::assignor::{PartitionRacks, RebalanceProtocol, Subscription, validate_cooperative};
@@ -33,9 +33,9 @@ impl Membership {
         self.group_topics.iter().flatten().copied()
     }
 
-    /// Handles a metadata update. The group leader rejoins if the topics' partitions have changed after it computed the
-    /// assignment. It normally checks all topics of the group. Once it has started to rejoin, it checks only the topics
-    /// that it subscribes to.
+    /// Handles a metadata update. The group leader rejoins if the partitions of a topic have changed since the leader
+    /// computed the assignment. The leader normally checks all topics of the group. Once the leader has started to
+    /// rejoin, it checks only the topics of its own subscription.
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
         let Some(assignment_snapshot) = &self.assignment_snapshot else { return };
         let now = self.snapshot(topics);
@@ -62,8 +62,8 @@ impl Membership {
         }
         let assignment_snapshot = self.snapshot(topics);
         if skip_assignment {
-            // The group leader is a static member that has restarted. Members keep their assignment (KIP-814), and the
-            // leader only tracks the topics' metadata.
+            // The group leader is a static member that has restarted. It computes no new assignment, so all members
+            // keep their partitions (KIP-814). The leader only records the metadata of the topics.
             (self.assignment_snapshot, self.topics_differ) = (Some(assignment_snapshot), false);
             return Ok(Vec::new());
         }

@@ -87,8 +87,8 @@ impl Membership {
         self.heartbeat_at = now + self.settings.heartbeat_interval;
     }
 
-    /// Leaves the group and resets the generation (`maybeLeaveGroup`). Returns the LeaveGroup request, which a static
-    /// member does not send.
+    /// Leaves the group and resets the generation (`maybeLeaveGroup`). Returns the LeaveGroup request to send, if any.
+    /// A static member does not send LeaveGroup.
     pub fn leave(&mut self, reason: &str) -> Option<Request> {
         let is_in = self.phase != Phase::Unjoined && !self.member.is_empty() && self.coordinator.is_some();
         let leaving =

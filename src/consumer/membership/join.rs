@@ -3,8 +3,8 @@
 //! 1. Before it joins, an *eager* member revokes all its partitions. A *cooperative* member revokes only those of
 //!    topics that it no longer subscribes to (KIP-429). A member that has been removed from the group loses all its
 //!    partitions (rules `lost-partitions` and `join-prepare`).
-//! 2. Only the polling thread handles the results of JoinGroup and SyncGroup. Until it does, a member that is waiting
-//!    for its assignment keeps sending heartbeats, even if its SyncGroup request was lost.
+//! 2. Only the polling thread handles the results of JoinGroup and SyncGroup. Until that thread does so, a member that
+//!    is waiting for its assignment keeps sending heartbeats, even if its SyncGroup request was lost.
 
 use super::{Membership, Name, Phase, RebalanceEvent, Waiting};
 use crate::consumer::assignor::{NO_GENERATION, PartitionRacks, RebalanceProtocol, Subscription};
@@ -112,7 +112,8 @@ impl Membership {
         }
     }
 
-    /// Handles a JoinGroup response, given the member's metadata `topics`. Returns the SyncGroup request on success.
+    /// Handles a JoinGroup response. `topics` is the member's topic metadata. On success, returns the SyncGroup request
+    /// to send next.
     pub fn on_join(
         &mut self,
         response: JoinGroupResponse,

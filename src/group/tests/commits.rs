@@ -17,7 +17,7 @@ fn offset_commits_by_member_generation_and_group_state() {
     assert_eq!(bench.commit(&members[0], generation - 1, 6), Some(KafkaError::IllegalGeneration));
     assert_eq!(bench.commit(&members[0], generation, 6), None);
     assert_eq!(bench.fetch(), Ok(6));
-    // A commit is not visible before it is written.
+    // A committed offset is not visible to clients until its record has been written to the log.
     bench.ask(commit(&members[0], generation, 7));
     assert_eq!((bench.fetch(), bench.answers().len()), (Ok(6), 0));
     bench.complete_stores(Some(KafkaError::NotEnoughReplicas));

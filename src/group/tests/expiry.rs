@@ -46,7 +46,8 @@ impl Bench {
 
 #[test]
 fn expiration_of_an_idle_partitions_offset_in_an_active_group() {
-    // The group has a member that subscribes to this topic or to another, and commits only once.
+    // The group has one member, which subscribes either to the topic of the commit or to another topic. The group
+    // commits an offset only once.
     for (release, topic, offset) in [
         ("0.10.2", "t", -1),
         ("2.0", "t", -1),

@@ -3,7 +3,8 @@
 use super::*;
 
 impl Bench {
-    /// Unloads the group's partition, and loads it again from these batches, which are grouped by read buffer.
+    /// Unloads the group's partition, and loads it again from these batches. Each inner list has the batches of one
+    /// fill of the coordinator's load buffer.
     pub(crate) fn load(&mut self, buffers: Vec<Vec<RecordBatch>>, end: End) {
         let partition = self.coordinator.partition_of(GROUP);
         self.coordinator.on_resignation(partition, &mut self.env.env());

@@ -7,8 +7,8 @@ fn static_join(member: &str, wishes: &str) -> JoinGroupRequest {
     JoinGroupRequest { instance, ..join(member, wishes) }
 }
 
-/// Returns a stable group of the static member `i`, which is the leader, and member b. Also returns the member id of
-/// `i`.
+/// Returns a stable group with two members: the static member `i`, which is the group leader, and member b. Also
+/// returns the member id of `i`.
 fn with_static(release: &str) -> (Bench, Arc<str>) {
     let mut bench = Bench::of(release);
     bench.ask(static_join("", "a"));

@@ -1,4 +1,4 @@
-//! The calls of a transactional producer's application (`KafkaProducer`), and their results.
+//! The transactional `KafkaProducer` calls that an application makes, and their results.
 //!
 //! The application has one thread, so its next action waits until the current call returns. A call times out after
 //! `max.block.ms`, but the operation that it started continues (rules `blocking-calls` and `repeated-call`).
@@ -123,7 +123,7 @@ impl Transactions {
         Ok(self.calls.open)
     }
 
-    /// Fails with the exception for an earlier error, if the producer is in an error state.
+    /// If the producer is in an error state, returns the exception that reports the error which caused that state.
     fn check_error(&self) -> Outcome {
         match self.error {
             Some(error) if self.has_error() => Err(self.rules.earlier_error.thrown(error, false)),
@@ -216,7 +216,8 @@ impl Producer {
         }
     }
 
-    /// Queues a transactional call until the previous call has returned. Fails it if the producer is not transactional.
+    /// Queues a call such as `commitTransaction()` until the application's previous call has returned. If the producer
+    /// is not transactional, the new call fails instead.
     pub(in crate::producer) fn on_transaction(&mut self, command: TransactionCommand, env: &mut Env<'_>) {
         match &mut self.transactions {
             Some(transactions) => transactions.calls.next.push_back(Action::Call(command)),
@@ -238,7 +239,8 @@ impl Producer {
         }
     }
 
-    /// Aborts or awaits the open transaction of a closing producer that has no batches left.
+    /// Called when a closing producer has no batches left. Aborts the producer's open transaction, or waits for the
+    /// transaction to end.
     pub(in crate::producer) fn end_before_closing(&mut self, env: &mut Env<'_>) -> Ending {
         let Some(transactions) = self.transactions.as_mut().filter(|_| self.has_sender) else {
             return Ending::Over;

@@ -4,9 +4,9 @@
 //! 1. After an abortable error, and during an abort, batches that were never sent fail at once. Batches that were sent
 //!    continue, because a leader may have appended them.
 //! 2. After a fatal error all batches fail, whether they are queued or in flight.
-//! 3. From 2.5 on, a producer bumps its epoch after an abort that a failed batch caused, so that no late request counts
-//!    towards the next transaction. It does not if the application had already started to abort. With
-//!    `transaction.version` 2, every transaction gets a new epoch anyway.
+//! 3. From 2.5 on, if a failed batch has caused an abort, the producer then bumps its epoch, so that no delayed request
+//!    becomes part of the next transaction. The producer skips the bump if the application had already started to
+//!    abort. With `transaction.version` 2, every transaction gets a new epoch anyway.
 //!
 //! Left out: up to 2.6 the batches of an aborted transaction fail with a plain KafkaException. A CommitFailedException
 //! is reported as the coordinator's error code.
@@ -25,7 +25,7 @@ use crate::rules::transactional_errors::{TransactionalErrors, Verdict};
 /// Returns the exception that a call throws for a non-retriable error from a coordinator.
 pub(super) fn as_thrown(error: KafkaError) -> ClientError {
     match error {
-        // Old coordinators use INVALID_PRODUCER_EPOCH for a fenced producer too.
+        // Coordinators of old releases also return INVALID_PRODUCER_EPOCH when the producer has been fenced.
         KafkaError::InvalidProducerEpoch => ClientError::Kafka(KafkaError::ProducerFenced),
         KafkaError::ProducerFenced
         | KafkaError::InvalidTxnState
@@ -40,8 +40,9 @@ pub(super) fn as_thrown(error: KafkaError) -> ClientError {
     }
 }
 
-/// Returns `rule`, a behaviour that differs between Kafka releases, if another of its values would change the result of
-/// `decision`. A diagnostic event can then name the rule as the cause.
+/// Checks whether `rule`, a behaviour that differs between Kafka releases, affects the result of the function
+/// `decision`. Returns the rule if `decision` would give a different result for another value of the rule. A diagnostic
+/// event can then name the rule as the cause.
 pub(super) fn deciding_rule<R: Rule, T: PartialEq>(rule: R, decision: impl Fn(R) -> T) -> Option<Decided> {
     let own = decision(rule);
     R::VALUES.iter().any(|(other, _)| decision(*other) != own).then(|| Decided::by(rule))
@@ -161,7 +162,7 @@ impl Producer {
         self.fail_transaction(verdict, error, Some(Decided::by(rule)), env);
     }
 
-    /// Fails the batches that will not be sent any more.
+    /// Fails the batches that the producer is never going to send.
     pub(super) fn fail_batches(&mut self, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
         let error = transactions.error;

@@ -16,7 +16,8 @@
 //! 3. EndTxn is sent once every batch is acknowledged or has failed. An empty transaction sends no EndTxn.
 //! 4. An error either forces an abort or is fatal for the producer: rule `transactional-errors` ([`errors`]).
 //! 5. With `transaction.version` 2 (KIP-890), leaders add their partitions to the transaction, and every EndTxn bumps
-//!    the epoch. A producer adopts a higher version between two transactions. Only new producers notice a downgrade.
+//!    the epoch. A producer adopts a higher version between two transactions. Only producers created after a downgrade
+//!    use the lower version.
 //!
 //! Left out: two-phase commits (KIP-939). Sharing one connection between Produce requests and requests to a
 //! coordinator.
@@ -66,8 +67,8 @@ enum State {
 impl State {
     /// Whether a producer may move from this state to `target` (`TransactionManager.State.isTransitionValid`).
     ///
-    /// This allows more than Kafka does. A request of a call that timed out stays queued, so an EndTxn or
-    /// InitProducerId response can arrive in any state after `Uninitialized`, except `FatalError`.
+    /// This function allows more transitions than Kafka does. When a call times out, its request stays queued. An
+    /// EndTxn or InitProducerId response can therefore arrive in any state after `Uninitialized`, except `FatalError`.
     fn is_transition_valid(self, target: State) -> bool {
         match (self, target) {
             (State::FatalError, _) | (_, State::Uninitialized) => false,
@@ -128,7 +129,8 @@ struct Level {
 }
 
 impl Level {
-    /// Whether leaders add their partitions to the transaction, and each transaction has an epoch of its own.
+    /// Whether the transaction uses the newer protocol, in which partition leaders add their partitions to the
+    /// transaction, and each transaction has its own producer epoch.
     fn is_v2(&self) -> bool {
         self.now >= 2
     }
@@ -159,14 +161,16 @@ impl Transactions {
 
     /// Records the `transaction.version` that a newly connected broker reports.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
-        // Keep the highest reported `transaction.version` level, because a broker that has just started may not know
-        // the level yet. Kafka compares the finalized features epoch instead.
+        // Keep the highest `transaction.version` level that any broker has reported, because a broker that has just
+        // started may not know the level yet. Kafka's producer instead picks the newest report by its finalized
+        // features epoch.
         if self.level.is_known {
             self.level.reported = self.level.reported.max(transaction_version);
         }
     }
 
-    /// Whether `call` is the in-flight request to a coordinator, or the in-flight FindCoordinator request.
+    /// Whether `call` is the id of the producer's in-flight request to a coordinator, or of its in-flight
+    /// FindCoordinator request.
     pub(super) fn is_waiting_for(&self, call: CallId) -> bool {
         self.requests.in_flight.as_ref().is_some_and(|(known, _)| *known == call)
     }
@@ -205,8 +209,8 @@ impl Transactions {
     fn adopt_transaction_version(&mut self, is_first: bool) {
         let was_v2 = self.level.is_v2();
         self.level.now = self.level.reported;
-        // Bump the epoch on an upgrade to `transaction.version` 2, so that late writes of the last transaction cannot
-        // join the next.
+        // Bump the producer epoch on an upgrade to `transaction.version` 2, so that delayed writes from the previous
+        // transaction cannot become part of the next transaction.
         self.needs_epoch |= !is_first && !was_v2 && self.level.is_v2();
     }
 
@@ -230,9 +234,9 @@ impl Producer {
         self.transactions.as_ref().map(|transactions| transactions.id.clone())
     }
 
-    /// Returns the Produce version to use, given the newest version that the producer and the broker both support. The
-    /// newer versions, in which the leader adds the partition to the transaction, are used only with
-    /// `transaction.version` 2.
+    /// Returns the Produce version to use, given the newest version that the producer and the broker both support. In
+    /// recent Produce versions, the partition leader adds the partition to the transaction. The producer uses those
+    /// versions only with `transaction.version` 2.
     pub(super) fn produce_version(&self, known: i16) -> i16 {
         use crate::messages::produce::ADDS_PARTITIONS;
         match &self.transactions {
@@ -252,8 +256,8 @@ impl Producer {
         }
     }
 
-    /// Adds the partition of a record that is being sent to the transaction, or queues the partition for
-    /// AddPartitionsToTxn.
+    /// Called when a record is sent in a transaction. Either adds the record's partition to the transaction directly,
+    /// or queues the partition for an AddPartitionsToTxn request.
     pub(super) fn add_to_transaction(&mut self, partition: TopicPartition) {
         let Some(transactions) = &mut self.transactions else { return };
         let partitions = &mut transactions.partitions;

@@ -78,7 +78,7 @@ impl TxnRequest {
         TxnRequest { body, operation, backoff: None, is_repeated: false }
     }
 
-    /// Returns this request with its content replaced by `body`, the part that must be retried.
+    /// Returns a copy of this request whose content is `body`. Used to retry only a part of the original request.
     pub(super) fn with_body(self, body: RequestBody) -> TxnRequest {
         TxnRequest { body, ..self }
     }
@@ -131,7 +131,7 @@ pub(super) struct Requests {
     backoff_until: Time,
     /// The coordinator of the transactional id.
     pub(super) coordinator: Option<NodeId>,
-    /// The group whose offsets were sent last, and its coordinator.
+    /// The last consumer group whose offsets the producer has sent to a transaction, and that group's coordinator.
     pub(super) of_group: Option<(Arc<str>, NodeId)>,
 }
 
@@ -184,7 +184,8 @@ impl Transactions {
         self.requests.add(TxnRequest::new(RequestBody::AddPartitions(all), None));
     }
 
-    /// Forgets the coordinator that `job` goes to, and queues a FindCoordinator request for it.
+    /// Marks the coordinator for the request `job` as unknown, and queues a FindCoordinator request to find that
+    /// coordinator again.
     pub(super) fn find_coordinator_for(&mut self, job: &TxnRequest) {
         let (kind, key) = match &job.body {
             RequestBody::Find(..) => return,

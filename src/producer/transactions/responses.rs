@@ -99,8 +99,8 @@ impl Producer {
                 let left: Vec<_> =
                     offsets.iter().filter(|offset| !is_committed(offset.partition)).cloned().collect();
                 let errors = || answer.partitions.iter().filter_map(|(_, error)| *error);
-                // If the response has several errors, a non-retriable one takes precedence, then one that says that the
-                // coordinator has moved.
+                // If the response has several errors, the producer handles only one. It prefers a non-retriable error,
+                // and then an error which means that the coordinator has moved.
                 let first = errors().find(|error| !error.is_retriable());
                 let moved = || errors().find(|error| has_moved(&job, *error));
                 match first.or_else(moved).or_else(|| errors().next()) {
@@ -164,8 +164,8 @@ impl Producer {
         if is_busy {
             env.note(|| Note::Client(ClientNote::CoordinatorBusy));
         }
-        // The previous transaction is about to complete, so adding the first partition of the next one is retried after
-        // a short back-off.
+        // The coordinator is about to complete the previous transaction. The producer therefore uses a short back-off
+        // before it retries adding the first partition of the next transaction.
         let is_first =
             matches!(job.body, RequestBody::AddPartitions(_)) && transactions.partitions.added.is_empty();
         let delay = if is_busy && is_first { RetryBackoff::Short } else { RetryBackoff::Usual };

@@ -1,4 +1,4 @@
-//! Tests of a transactional producer against mock coordinators, whose responses each test supplies.
+//! Tests of a transactional producer. The coordinators are mocks, and each test supplies their responses.
 
 use crate::client::testing::{Sent, broker, orders};
 use crate::command::{ClientError, Command, Delivery, TransactionCall, TransactionCommand};
@@ -30,7 +30,7 @@ fn call(bench: &mut ProducerBench, command: TransactionCommand) {
     bench.command(Command::Transaction(command));
 }
 
-/// Returns the results of the transactional calls that have returned after the previous call of this function.
+/// Returns the results of the transactional calls that have completed since this function was last called.
 fn call_results(bench: &mut ProducerBench) -> Vec<(TransactionCall, Result<(), ClientError>)> {
     let call_results = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Transaction { call, result } => (call, result),
@@ -313,7 +313,8 @@ fn offsets_alone_make_a_transaction() {
         let calls = [TransactionCall::Begin, TransactionCall::SendOffsets, TransactionCall::Commit];
         assert_eq!(call_results(&mut bench), calls.map(|call| (call, Ok(()))), "{release}");
     }
-    // A producer whose consumer is no longer a group member can only abort.
+    // When the consumer whose offsets the producer commits is no longer a group member, the producer can only abort the
+    // transaction.
     let mut bench = producer("2.8", &[ID]);
     initialize(&mut bench);
     call(&mut bench, TransactionCommand::Begin);
