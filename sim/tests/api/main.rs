@@ -23,8 +23,7 @@ fn document(workspace: &Path, packages: &[&str], libraries: &[&str], target: &Pa
         .arg(target)
         .args(packages.iter().flat_map(|package| ["--package", package]))
         .current_dir(workspace)
-        // rustdoc writes JSON only with unstable options.
-        .env("RUSTC_BOOTSTRAP", "1")
+        .env("RUSTDOC", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/api/unstable-rustdoc"))
         .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json --document-hidden-items")
         .output()
         .expect("Cargo runs");
