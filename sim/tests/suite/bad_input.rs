@@ -515,8 +515,8 @@ fn lost_batches_are_counted_and_can_be_declared_in_the_verdict() {
     }
     let (code, said) = with(r#"{ "loses": ["4 batches"], "by": "acks=1" }"#);
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("5 batches without a name are lost, as acks=1 allows\n"), "{said}");
-    assert_eq!(said.matches("without a name").count(), 1, "{said}");
+    assert!(said.contains("5 batches of generated records are lost, as acks=1 allows\n"), "{said}");
+    assert_eq!(said.matches("of generated records").count(), 1, "{said}");
     let (code, said) = with(r#""holds""#);
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("actual    loses 5 batches by acks=1\n"), "{said}");
