@@ -325,8 +325,8 @@ pub struct Why {
     /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
-    /// The number of points in the failing run from which `trial why` tries random continuations, to see how many of
-    /// them still fail.
+    /// The approximate number of points in the failing run from which `trial why` tries random continuations, to see
+    /// how many of them still fail.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
     /// The number of random continuations of the run to try from each point in time; 0 skips this analysis.
@@ -455,8 +455,8 @@ pub struct Replay {
     /// The level of detail of the run's story.
     #[arg(long, default_value = "story", value_enum)]
     pub zoom: Zoom,
-    /// Write the contents of every disk into a directory, in Kafka's file format. The contents are those at the time of
-    /// the last printed event.
+    /// Write the contents of every disk into a directory, in Kafka's file format. The contents are those at the point
+    /// where the replay stops.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
 }
@@ -479,8 +479,8 @@ counts.
 Exit codes: 0 every failing trial has a known cause, 1 a failure is unattributed or (with --planted) a planted bug \
 is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
 pub struct Museum {
-    /// The file that stores how many trials (random test runs) were run for the bug catalogue. The default is
-    /// `museum.json`, or the built-in counts if that file does not exist.
+    /// The file that stores the bug catalogue's results: how many trials (random test runs) were run, and what they
+    /// found. The default is `museum.json`, or the built-in counts if that file does not exist.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// For each release, run this many more trials (random test runs). The trials cycle through all fault profiles and
@@ -498,8 +498,8 @@ pub struct Museum {
     /// Run trials (random test runs) only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
     pub wing: Option<Wing>,
-    /// Test whether random test runs can find bugs. Bugs are deliberately planted in the newest simulated release, and
-    /// the runs continue until each bug is found.
+    /// Test whether random test runs can find bugs. Each bug is deliberately planted in the newest release of its
+    /// category. The runs for a bug stop when it is found, or after --trials runs.
     #[arg(long)]
     pub planted: bool,
     /// For each catalogued bug that has no minimal scenario yet, shrink one failing trial (random test run) within this

@@ -3,7 +3,7 @@
 //!
 //! One version of Trial generates the same scenario from a seed on every machine. The line includes the version and the
 //! hash of the scenario (`plan=`). If another version generates a different scenario, it refuses to run the line. It
-//! refers the user to the scenario file in `found/`, which any version can run.
+//! refers the user to the scenario file in `found/`, which can still be replayed.
 
 use super::ground::{BaseCluster, Own};
 use super::plan::{self, Drawn, Generation};

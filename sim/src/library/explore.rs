@@ -95,8 +95,8 @@ impl ExploreCheck {
         self
     }
 
-    /// Makes the check also fail if a run hits a known flaw. A known flaw is a Kafka bug that is not fixed by any of
-    /// the simulated behaviour changes of later releases.
+    /// Makes the check also fail if a run hits a known flaw. A known flaw is a Kafka bug that no release-dependent rule
+    /// of a later release prevents.
     pub fn fail_on_known_flaws(mut self) -> Self {
         self.known_flaws_fail = true;
         self

@@ -33,7 +33,7 @@ pub struct Flaw {
 pub enum FixedBy {
     /// The name of a release-dependent rule, and the value of that rule that fixes the bug.
     Rule(&'static str, &'static str),
-    /// The name of a known Kafka flaw. The flaw exists in every release in which the bug catalogue searches for it.
+    /// The name of a known flaw: a Kafka bug that no release-dependent rule of a later release prevents.
     Never(&'static str),
 }
 

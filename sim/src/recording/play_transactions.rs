@@ -76,8 +76,8 @@ pub(super) struct TransactionReplayState {
 }
 
 /// Returns the brokers that may have been the first controller of the real ZooKeeper cluster, most likely first. Most
-/// recordings name the controller, but recordings of transactions do not. In that case all brokers are candidates, and
-/// brokers that the recording stops at some point come last.
+/// recordings name the controller, but recordings of transactions do not. In that case the candidates are the first
+/// broker that the recording never stops, and then all brokers that it does stop.
 pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     let shown = recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::Controller));
     let shown = shown.and_then(|id| id.parse().ok()).filter(|id| recording.brokers.contains(id));

@@ -4,8 +4,8 @@
 //! 1. Trace events of the same kind count as repetitions, even if they are about different partitions, records or
 //!    offsets.
 //! 2. An ongoing condition (a producer whose requests are rejected, a consumer whose commits fail) is printed once,
-//!    with its end time, its count and the affected items. If the condition recurs after a longer pause than any
-//!    pause before, it is printed again.
+//!    with its end time, its count and the affected items. The condition is printed again if it recurs after more than
+//!    10 s and more than twice its longest earlier pause, or after more than 1 s in a later scenario step.
 //! 3. For every other kind of event, only the first [`MOST`] lines of a scenario step are printed. For example, a
 //!    reader does not need a thousand lines when a thousand partitions get a leader.
 //!

@@ -227,7 +227,8 @@ fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
     if let Some((name, value)) = told.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
-    // Copy the trace event's fields into the line's JSON object, but leave out the keys that the object already has.
+    // Copy the trace event's fields to the key `fact` of the line's JSON object, but leave out the fields that the line
+    // already has.
     if let Value::Object(facts) = &told.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts

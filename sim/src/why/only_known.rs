@@ -13,7 +13,8 @@ use super::search::Judge;
 use crate::world::World;
 
 impl Attribution {
-    /// Returns whether a cause was found for every failure, and every cause is a known Kafka bug that no release fixes.
+    /// Returns whether a cause was found for every failure, and every cause is a known flaw: a Kafka bug that no
+    /// release-dependent rule of a later release prevents.
     pub fn is_only_known(&self) -> bool {
         self.is_complete() && self.causes().iter().all(|cause| matches!(cause, Cause::Known(_)))
     }

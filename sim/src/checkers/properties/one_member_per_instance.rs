@@ -36,8 +36,9 @@ type Name = Arc<str>;
 pub(in crate::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
-    /// Called when a static member receives its assignment or is fenced. Checks that the coordinator's member for that
-    /// `group.instance.id` is the process that joined last.
+    /// Called when a static member receives its assignment or is fenced. After an assignment, checks that no other
+    /// process is a current member with the same `group.instance.id`. After fencing, checks that the member was not
+    /// fenced in favour of an older member id.
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,

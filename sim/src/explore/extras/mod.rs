@@ -2,8 +2,8 @@
 //! client options that the regular faults and workload never use.
 //!
 //! One generated scenario in three gets one to three extras. Extras use separate random values, so adding them does not
-//! change the rest of the scenario. An extra never makes a machine lose data, and it undoes its faults before the final
-//! recovery period.
+//! change the rest of the scenario. An extra never injects a power loss or a disk fault, and it undoes its faults
+//! before the final recovery period.
 //!
 //! A scenario gets no extras if the user has supplied the cluster or any settings.
 

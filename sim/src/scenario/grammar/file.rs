@@ -78,7 +78,7 @@ pub struct Scenario {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
     /// The Kafka releases for which Trial's own tests store the full output of the run as a snapshot. Default: the
-    /// release that is run when the user names none. With an empty list, no snapshot is stored.
+    /// release whose run is printed when the user names none. With an empty list, no snapshot is stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace: Option<Vec<String>>,
     /// The expected result for each Kafka release. A release line such as `2.8` means its last patch release.

@@ -50,7 +50,7 @@ const SECOND: &str = r#"{ "run_for": "1s" }"#;
 #[test]
 fn steps_without_effect_are_reported() {
     for (steps, wanted) in [
-        // Test cases in which the run ends before a step can take effect.
+        // Test cases in which the run ends, or the client stops running, before a step can take effect.
         (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends before"),
         (
             vec![SECOND, r#"{ "consume": { "from": "orders-0", "by": "consumer-2" } }"#],

@@ -388,7 +388,8 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
         .expect("the release of the run is in the list of releases");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
     // The number of runs that `trial run` needs in any case to check the results that the scenario file expects.
-    // Finding out why two Kafka releases give different results may cost at most the same number of runs.
+    // Finding out why two Kafka releases give different results may simulate as many events as those runs, or
+    // `MIN_SEARCH_EVENTS` if that is more.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
     let runs = Runs::new(
         ready,

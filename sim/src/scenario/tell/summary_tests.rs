@@ -178,7 +178,7 @@ fn the_table_shows_time_without_a_reader() {
         "clients": { "consumer-1": {}, "consumer-2": {} }"#;
     let steps = r#"{ "run_for": "15s" }, { "kill": "consumer-1" }, { "run_for": "60s" }"#;
     let table = sweep(cluster, steps, "session.timeout.ms", &["6000", "45000"], &["longest no reader"]);
-    // The session timeout starts at the last heartbeat, which was sent up to 3 s before the broker was killed.
+    // The session timeout starts at the last heartbeat, which was sent up to 3 s before the consumer was killed.
     let seconds = |row: &Vec<String>| row[0].parse::<f64>().unwrap() as u32 / 1000;
     assert!((3..8).contains(&seconds(&table[0])) && (42..47).contains(&seconds(&table[1])), "{table:?}");
 }

@@ -36,7 +36,8 @@ impl Sample {
     }
 }
 
-/// A group of runs, each with a different seed, that had the same violations and losses.
+/// A group of runs, each with a different seed, that violated the same properties and lost records for the same
+/// reasons. The runs may differ in which records they lost.
 struct Kind<'a> {
     verdict: &'a str,
     runs: usize,
@@ -68,8 +69,8 @@ impl Spread {
         Range::of(figures)
     }
 
-    /// Groups the runs by their violations and losses. Groups that have a violation or a loss come first, and larger
-    /// groups come before smaller ones.
+    /// Groups the runs by their violated properties and their reasons for losing records. Groups that have a violation
+    /// or a loss come first, and larger groups come before smaller ones.
     fn kinds(&self) -> Vec<Kind<'_>> {
         let mut kinds: Vec<Kind<'_>> = Vec::new();
         for Sample { seed, verdict, .. } in &self.samples {
