@@ -167,8 +167,8 @@ impl DataPlane {
         failed
     }
 
-    /// Applies the new leader or follower role to only the first `count` replicas, and leaves the rest unchanged.
-    /// Unlike `apply_roles`, starts no fetchers and does not notify the coordinators.
+    /// Applies the new leader or follower role to only the first `count` replicas, but stops fetching for every
+    /// partition in `to_lead`. Unlike `apply_roles`, starts no fetchers and does not notify the coordinators.
     pub(in crate::broker) fn apply_first_roles(
         &mut self,
         count: usize,

@@ -8,7 +8,8 @@
 //! 4. OFFSET_OUT_OF_RANGE from the leader resets the position according to `auto.offset.reset`, or is reported to the
 //!    application.
 //! 5. Any other error leaves the position unchanged, and triggers a metadata update if the leader may have changed. The
-//!    next fetch is sent at once: Kafka has only the metadata back-off here. A repeated error is reported only once.
+//!    next fetch is sent at once: Kafka has only the metadata back-off here. If the same error repeats, only the
+//!    first occurrence produces a diagnostic event.
 //!
 //! A group member buffers the records until its application polls (`poll.rs`).
 //!
@@ -284,8 +285,8 @@ impl Consumer {
                     env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));
                 }
             }
-            // Retry without a metadata update. The broker does not know the consumer's leader epoch yet, but will learn
-            // it soon.
+            // Retry without a metadata update. UNKNOWN_LEADER_EPOCH means that the broker does not know the consumer's
+            // leader epoch yet, but will learn it soon.
             KafkaError::UnknownLeaderEpoch | KafkaError::UnknownServerError => {}
             _ => {
                 if self.era.rules.preferred_replica.is_given_up() {

@@ -32,7 +32,8 @@ pub(super) enum AlterPartitionStep {
     /// Handle the results of writing the accepted ISR changes to ZooKeeper.
     Written(Answers, Vec<IsrChange>, BrokerId),
     /// Handle the partition states that were read back from ZooKeeper. The controller reads back each partition whose
-    /// write succeeded, or failed with a znode version mismatch.
+    /// write succeeded. If rule `own-isr-write` is set to `recognised`, it also reads back each partition whose write
+    /// failed with a znode version mismatch.
     StatesRead(Answers, Vec<TopicPartition>, BrokerId, Vec<IsrChange>),
     /// Send the AlterPartition response.
     Answer(Answers),

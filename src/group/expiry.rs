@@ -29,8 +29,8 @@ impl GroupCoordinator {
         self.started = now;
     }
 
-    /// Schedules the next check for expired offsets. Does nothing if a check is already scheduled, or if the
-    /// coordinator has no groups.
+    /// Schedules the next check for expired offsets, unless a check is already scheduled. Called only while the
+    /// coordinator has groups.
     pub(super) fn schedule_cleanup(&mut self, now: Time) {
         let interval = self.cleanup_interval();
         self.next_cleanup_at.get_or_insert(now.next_in_step(self.started, interval));

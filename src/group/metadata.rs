@@ -316,7 +316,7 @@ impl Group {
     }
 
     /// Returns whether a joining member is compatible with the group. The member must have the group's protocol type,
-    /// and must support an assignor that all other members support too.
+    /// and must support an assignor that every current member supports.
     pub fn supports(&self, protocol_type: &str, protocols: &[(Name, Bytes)]) -> bool {
         if self.state == GroupState::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();

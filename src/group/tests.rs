@@ -448,8 +448,8 @@ fn the_result_of_a_join_depends_on_the_member_and_the_group() {
 
 #[test]
 fn an_abandoned_join_delays_a_rebalance_until_it_expires() {
-    // A new client sends JoinGroup, but gets no response because member b does not rejoin. The new client stops waiting
-    // and sends JoinGroup again without a member id.
+    // A new client sends JoinGroup three times, each time without a member id. Before 2.2 it gets no response, because
+    // member b does not rejoin. From 2.2 on it gets a member id, which it never uses.
     for (release, ghosts) in [("2.1.0", 3), ("2.1.1", 3), ("2.2", 1)] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["b"]);

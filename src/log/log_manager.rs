@@ -252,8 +252,8 @@ impl LogManager {
         Ok(logs)
     }
 
-    /// Reads a checkpoint file that the broker can start without. As in Kafka, a malformed file counts as empty. The
-    /// only consequence is that log recovery takes longer.
+    /// Reads a checkpoint file that the broker can start without. As in Kafka, a malformed file counts as empty, so
+    /// each partition's checkpointed recovery point or log start offset is taken to be 0.
     fn read_or_reset(
         &self,
         name: &str,

@@ -409,9 +409,9 @@ impl QuorumController {
         }
     }
 
-    /// Schedules the periodic leader elections, unless they are already scheduled. Which kinds of periodic election
-    /// exist depends on the release (rule `periodic-elections`). `elsewhere` is true if a partition is not led by its
-    /// preferred replica. `missing` is true if a partition has no leader.
+    /// Schedules the periodic preferred and unclean leader elections, unless they are already scheduled. Some releases
+    /// schedule an election only if a partition needs it (rule `periodic-elections`). `elsewhere` is true if a
+    /// partition is not led by its preferred replica. `missing` is true if a partition has no leader.
     fn schedule_elections(&mut self, elsewhere: bool, missing: bool, now: Time) {
         let rule = self.era.rules.periodic_elections;
         let preferred = (Task::ElectPreferred, self.config.leader_imbalance_check_interval);

@@ -128,8 +128,8 @@ impl ZooKeeper {
     }
 
     /// Returns a partition's replicas. During a reassignment, both the old and the new replicas are included. They are
-    /// read from `/brokers/topics` and, up to 2.3, also from `/admin/reassign_partitions`. Empty if the topic does not
-    /// exist.
+    /// read from `/brokers/topics` and from `/admin/reassign_partitions`, which holds the target replicas up to 2.3.
+    /// Empty if the topic does not exist.
     pub fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();

@@ -292,8 +292,8 @@ impl ReplicaManager {
                 self.complete_fetches(tp, env);
             }
         } else if appended.is_ok() && self.raise_high_watermark(tp, env) {
-            // The high watermark can advance even on an append, because a slow follower may have exceeded
-            // `replica.lag.time.max.ms` since the high watermark was last computed.
+            // The batch is a duplicate, so nothing was appended. The high watermark can still advance, because a slow
+            // follower may have exceeded `replica.lag.time.max.ms` since the high watermark was last computed.
             self.complete_delayed(tp, env);
         }
         let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);

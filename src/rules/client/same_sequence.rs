@@ -4,7 +4,7 @@
 use crate::era::Release;
 
 rule! {
-    /// What an idempotent producer does when it gets the response for a batch that has already expired in flight.
+    /// What an idempotent producer does when a request completes after one of its batches has expired in flight.
     SameSequence("same-sequence", Producing) {
         /// When the request of an expired batch completes, the producer stops tracking any in-flight batch with the
         /// same sequence number. That batch is then never retried, and expires.

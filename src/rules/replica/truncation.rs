@@ -76,8 +76,8 @@ pub fn cuts_on_becoming_follower(rule: Truncation) -> bool {
     }
 }
 
-/// Returns what a replica does first when it becomes a follower. `newest` is the newest leader epoch in its log.
-/// `questions` is whether the leader supports OffsetsForLeaderEpoch. `diverging` is whether the leader detects
+/// Returns what a replica does first when it becomes a follower. `newest` is the newest epoch in its leader epoch
+/// cache. `questions` is whether the leader supports OffsetsForLeaderEpoch. `diverging` is whether the leader detects
 /// divergence in Fetch requests.
 pub fn begin(
     rule: Truncation,

@@ -53,7 +53,7 @@ pub struct TopicRead {
     /// The topic whose config was read.
     pub topic: Topic,
     /// Whether the controller must be notified. That is the case if a change notification caused the config to be read,
-    /// and the config enables unclean leader election for the topic.
+    /// and the config has a topic-level override that enables unclean leader election.
     pub unclean_announced: bool,
 }
 
