@@ -46,7 +46,7 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let found = if chapter.is_empty() { find(&all, question) } else { Vec::new() };
     if chapter.is_empty() && found.is_empty() {
-        return Err(Problem::new(format!("no story is about `{question}`")).help(
+        return Err(Problem::new(format!("no built-in scenario is about `{question}`")).help(
             "try other words, such as a setting, an exception or a fault; `trial course` lists the lessons",
         ));
     }
@@ -61,8 +61,12 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     out.text(&chapters(&chapter));
     out.text(&answers(&found));
     out.line(&match found.first() {
-        None => "`trial run NAME` prints a story. `trial course QUESTION` searches the stories.".to_owned(),
-        Some(best) => format!("`trial run {}` prints the first of these stories.", best.name),
+        None => "`trial run NAME` runs a built-in scenario and prints its events. `trial course QUESTION` \
+             searches these scenarios."
+            .to_owned(),
+        Some(best) => {
+            format!("`trial run {}` runs the first of these scenarios and prints its events.", best.name)
+        }
     });
     Ok(Outcome::AsExpected)
 }

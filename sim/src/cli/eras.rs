@@ -82,7 +82,9 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     }
     out.notes(ready);
     out.warnings(&results[0].warnings());
-    let table = jobs::with_spinner("finding the rules that change the result", || era_table(ready, &results));
+    let table = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
+        era_table(ready, &results)
+    });
     out.text(&table);
     let mut total = Outcome::AsExpected;
     for result in &results {
@@ -92,7 +94,10 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
         total = total.max(is);
         if demanded.is_some() && is == Outcome::Differs {
             let (file, era) = (&ready.parsed.source.name, &result.era);
-            out.line(&format!("era {era} is not as written: see `trial run {file} --era {era}`"));
+            out.line(&format!(
+                "the result in Kafka {era} is not as written in the scenario file: see `trial run \
+                 {file} --era {era}`"
+            ));
         }
     }
     Ok(total)
@@ -140,7 +145,7 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
                 came[scenario].push((era.release, cell));
                 if is == Outcome::Differs {
                     let file = &all[scenario].parsed.source.name;
-                    differing.push(format!("not as written: see `trial run {file} --era {era}`"));
+                    differing.push(format!("the result is not as written in the scenario file: see `trial run {file} --era {era}`"));
                 }
                 true
             }

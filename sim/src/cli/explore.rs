@@ -71,7 +71,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let stop = interrupt::flag()?;
     let text = arguments.format == Format::Text;
     if text {
-        let again = if arguments.twice { ", each trial twice" } else { "" };
+        let again = if arguments.twice { ", each trial is run twice" } else { "" };
         out.text(&report::head(&question, seed, &part.map_or(again.to_owned(), |part| format!(", {part}"))));
     }
     let count = own.share_of(trials.unwrap_or(seeds_left));
@@ -96,7 +96,10 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         return Ok(Outcome::Differs);
     }
     if text && arguments.twice {
-        out.line(&format!("\n{} run twice: no mismatch", report::trials(summary.trials)));
+        out.line(&format!(
+            "\n{} run twice: no mismatch between the two runs",
+            report::trials(summary.trials)
+        ));
     } else if text && summary.failing > 0 {
         out.line(&format!("\nscenario files are in {}", found.display()));
     }
@@ -144,7 +147,7 @@ fn run_trials(
             }
         };
         let alike = summary.take(&outcome);
-        bar.set_message(format!("{} events, {} trials fail", summary.events, summary.failing));
+        bar.set_message(format!("{} events simulated, {} trials failed", summary.events, summary.failing));
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, arguments.format == Format::Text)
         {

@@ -43,12 +43,12 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     let works = arguments.trials.is_some() || arguments.shrink.is_some();
     if arguments.planted && arguments.trials.is_none() {
         return Err(Problem::new(
-            "--planted needs --trials N, the maximum number of trials for each planted bug",
+            "--planted needs --trials N, the maximum number of random runs that look for each deliberately added bug",
         ));
     }
     if !works && !asked.is_empty() {
         return Err(Problem::new(
-            "--era needs --trials N or --shrink TIME; the table always shows all releases",
+            "--era works only with --trials N or --shrink TIME; the table of results always shows all releases",
         ));
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
@@ -192,11 +192,11 @@ impl Session<'_> {
             others => format!(" ({others} more entries of the results file are affected too)"),
         };
         Err(Problem::new(format!(
-            "the {before} trials of {name} are stale, and would be replaced by only {trials}{others}"
+            "the {before} trials of {name} are stale, and would be replaced by only {trials} new trials{others}"
         ))
         .help(format!(
-            "use `--trials {most}` to rerun as many, `--anew` to accept fewer, or `--file FILE` to \
-                 start a new results file"
+            "use `--trials {most}` to run as many trials as are stored, `--anew` to accept fewer, \
+                 or `--file FILE` to start a new results file"
         )))
     }
 
@@ -230,7 +230,7 @@ impl Session<'_> {
                 let (rung, _) = book.continued(wing, release, &fingerprint);
                 take(rung, &outcome, took.as_micros() as u64);
                 bar.set_message(format!(
-                    "{release} ({wing}): {} fail, {} unattributed",
+                    "{release} ({wing}): {} trials failed, {} of them with no known cause",
                     rung.failing, rung.unattributed
                 ));
                 if bar.elapsed() > saved + SAVE {

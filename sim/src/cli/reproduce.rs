@@ -88,7 +88,7 @@ impl Recorded {
             ));
             return true;
         };
-        out.line(&format!("Other seeds from 1 to {tried} still show a failure:"));
+        out.line(&format!("With other seeds from 1 to {tried}, the scenario still fails:"));
         for (property, seeds) in &failing {
             let seeds: Vec<String> = seeds.iter().map(u64::to_string).collect();
             out.line(&format!("  {property}: {}", seeds.join(", ")));

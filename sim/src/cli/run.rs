@@ -350,11 +350,11 @@ fn list(
             0 => vec!["no promise was broken".to_owned()],
             many if is_compared => vec![format!("{many} NOT AS EXPECTED")],
             many => {
-                vec![format!("{many} WITH A BROKEN PROMISE (violated property), or with a step not reached")]
+                vec![format!("{many} VIOLATED A PROPERTY or did not reach a step")]
             }
         };
         if elsewhere > 0 {
-            end.push(format!("{elsewhere} NOT AS IN THE FILE"));
+            end.push(format!("{elsewhere} RAN DIFFERENTLY FROM THE SCENARIO FILE"));
         }
         if aborted_runs > 0 {
             end.push(format!("{aborted_runs} ABORTED because a step is impossible"));

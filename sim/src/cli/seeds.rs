@@ -89,7 +89,10 @@ pub fn run(
                 out.line("");
                 out.text(&table(&ranges, &[]));
                 if ranges.iter().any(|row| row[2..].iter().any(|cell| cell.ends_with(')'))) {
-                    out.line("The seed of the worst value follows in brackets. Rerun it with --seed.");
+                    out.line(
+                        "The number in brackets is the seed that gave the worst value. Pass it to \
+                         --seed to repeat that run.",
+                    );
                 }
             }
         }

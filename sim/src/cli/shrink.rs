@@ -23,8 +23,8 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 /// The message printed after the first Ctrl-C.
-const STOPPED: &str = "shrinking stopped: the smallest scenario so far is run in every release and with several seeds, then written. \
-                       Press Ctrl-C again to exit without it.\n";
+const STOPPED: &str = "shrinking stopped. Trial will now run the smallest failing scenario so far in every \
+    release and with several seeds, and then write it. Press Ctrl-C again to exit without writing it.\n";
 
 /// Runs `trial shrink`.
 pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
@@ -47,14 +47,19 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     let text = write(&shrunk.scenario);
     let mut lines = shrunk.in_words(steps);
     let spent = match shrunk.cut_short {
-        true if stop.load(Ordering::Relaxed) => "; stopped by Ctrl-C: a smaller scenario may exist",
-        true if meter.is_over() => "; --budget reached: a smaller scenario may exist",
-        true => "; --tries reached: a smaller scenario may exist",
+        true if stop.load(Ordering::Relaxed) => {
+            "; stopped by Ctrl-C, so a smaller failing scenario may exist"
+        }
+        true if meter.is_over() => {
+            "; the time limit (--budget) was reached, so a smaller failing scenario may exist"
+        }
+        true => "; the limit on attempts (--tries) was reached, so a smaller failing scenario may exist",
         false => "",
     };
     let (saved, run) = shrunk.saved;
     lines.push(format!(
-        "{} candidate scenarios tried in {:.1} s; resuming from saved states skipped {} % of the events{spent}",
+        "{} candidate scenarios tried in {:.1} s; {} % of their events were skipped by resuming \
+             from saved states{spent}",
         shrunk.tries,
         meter.elapsed().as_secs_f64(),
         saved * 100 / (saved + run).max(1)
@@ -91,7 +96,7 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
             return Err(Problem::new(
                 "--era, --seed and --rule cannot be combined with a `trial replay era=…` line",
             )
-            .help("give those options as arguments instead: era=2.8.0 seed=7 rule=NAME=VALUE"));
+            .help("add those options to the `trial replay` line instead, as in era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let asked = line::read(what)?;
         if let (None, [name, ..]) = (&failure, &asked.question.properties[..]) {

@@ -16,9 +16,9 @@ use std::path::PathBuf;
   trial explore --part 2/2 --found night
   trial sum night
 
-`sum` prints the summary that the search would have printed in one piece: each kind of failure once, with its \
-shortest plan. Unfinished parts are listed, and the other parts are combined. Parts of another search, or of \
-another version of Trial, are rejected.
+`sum` prints the summary of a `trial explore` search that was split with `--part`: each kind of failure once, with \
+its shortest failing scenario. Unfinished parts are listed, and the other parts are combined. Parts of another \
+search, or of another version of Trial, are rejected.
 Exit codes: 0 no trial fails, 1 a trial fails, 2 a part is missing, or bad input.")]
 pub struct Sum {
     /// The directory to which the parts of the `trial explore` run wrote their results (their --found option).
@@ -49,7 +49,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
             out.text(&report::head(&question, search.seed, ""));
             let seconds = |millis: &u64| format!("{}.{} s", millis / 1000, millis % 1000 / 100);
             out.line(&format!(
-                "{}{} of {parts} parts: {} in total, {} for the longest part; rates are per part\n",
+                "{}{} of {parts} parts: {} in total, {} for the longest part; the rates below are per part\n",
                 if missing.is_empty() { "" } else { "ONLY " },
                 parts - missing.len() as u64,
                 seconds(millis),
@@ -66,9 +66,11 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
     }
     if let Some(first) = missing.first() {
         let (which, are) = if missing.len() == 1 { ("part", "is") } else { ("parts", "are") };
-        return Err(Problem::new(format!("{which} {} of {parts} {are} missing", sum.missing_in_words())).help(format!(
-            "run the same search with `--part {first}/{parts}`, or start all parts again: finished parts are skipped"
-        )));
+        return Err(Problem::new(format!("{which} {} of {parts} {are} missing", sum.missing_in_words()))
+            .help(format!(
+                "repeat the `trial explore` command with `--part {first}/{parts}`, or start all parts \
+                 again: finished parts are skipped"
+            )));
     }
     Ok(if summary.failing > 0 { Outcome::Differs } else { Outcome::AsExpected })
 }

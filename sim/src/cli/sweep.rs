@@ -92,13 +92,15 @@ fn from_seeds(
     out: &mut Out,
 ) -> Result<Outcome, Problem> {
     if arguments.format == Format::Html {
-        return Err(Problem::new("`--format html` shows only one run of each value")
+        return Err(Problem::new("`--format html` shows only one run for each value of the setting")
             .help("remove `--seeds`, or choose one seed with `--seed`"));
     }
     let many = (seeds.end - seeds.start) as usize;
     let runs = many.saturating_mul(all.len());
     if runs as u64 > MOST_SEEDS {
-        return Err(Problem::new(format!("this sweep needs {runs} runs; the limit is {MOST_SEEDS}")));
+        return Err(Problem::new(format!(
+            "`trial sweep` would need {runs} runs, but the limit is {MOST_SEEDS}"
+        )));
     }
     let (first, era) = (&all[0], first_era(&all[0]));
     if arguments.format == Format::Text {
@@ -133,11 +135,15 @@ fn from_seeds(
     );
     if arguments.format == Format::Text {
         out.text(&text_of_seeds(&spreads));
-        let mut note = format!("Each value was run with seeds {}..{}.", seeds.start, seeds.end);
+        let mut note = format!(
+            "The scenario was run with seeds {}..{} for each value of the setting.",
+            seeds.start, seeds.end
+        );
         if let Some((given, seed)) = example(&spreads) {
             let set = given.iter().map(|(name, value)| format!(" --set {name}={value}"));
             let file = &first.parsed.source.name;
-            note += " The seed of the worst value follows in brackets. To see such a run:";
+            note +=
+                " The number in brackets is the seed that gave the worst result. To see one of these runs:";
             out.line("");
             wrapped(&note, PAGE).iter().for_each(|line| out.line(line));
             out.line(&format!("trial run {file} --era {era}{} --seed {seed}", set.collect::<String>()));

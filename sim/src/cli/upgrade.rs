@@ -59,7 +59,8 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
     let upgrade = Upgrade::between(from, to);
     let files = &arguments.files[1..];
     if files.is_empty() {
-        let stories = jobs::with_spinner("finding stories that show the changes", || stories(&upgrade));
+        let stories =
+            jobs::with_spinner("finding built-in scenarios that show the changes", || stories(&upgrade));
         match arguments.format {
             Format::Json => json(&upgrade, &stories).iter().for_each(|one| out.line(&one.to_string())),
             Format::Text => out.text(&text(&upgrade, &stories, arguments.all)),
@@ -85,13 +86,13 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
-    let found = jobs::with_spinner("finding the rules that change the result", || {
+    let found = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
         decisive::differences(&ready, &both)
     });
     // Even if both releases have the same violations and losses, the client statistics may differ.
     let events = both[0].events.max(both[1].events);
     let of_clients = || {
-        jobs::with_spinner("finding the rules that affect clients", || {
+        jobs::with_spinner("finding the Kafka changes that affect the clients' results", || {
             effect(upgrade, [&old, &ready], events)
         })
     };
@@ -123,7 +124,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         (None, Some(effect)) => {
             let fare = if effect.is_worse { "WORSE" } else { "better" };
             let why = match &effect.rules[..] {
-                [] => "No single rule causes the difference: settings or messages also changed".to_owned(),
+                [] => "No single change in behaviour causes the difference: settings or protocol messages also changed".to_owned(),
                 rules => format!("With this seed, the difference is caused by rule {}", rules.join(" or ")),
             };
             say(2, &format!("The result for clients is {fare} in {}. {why}.", upgrade.to));

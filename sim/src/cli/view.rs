@@ -121,7 +121,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     // Before the run starts, check that writing the output will not overwrite a file that some other program wrote.
     place.as_deref().map_or(Ok(()), |place| may_write(place, format.begins()))?;
     if beside.is_some() && !matches!(format, Format::Html | Format::Trace) {
-        return Err(Problem::new("`--beside` works only with the formats `html` and `trace`")
+        return Err(Problem::new("`--beside` works only with `--format html` or `--format trace`")
             .help("remove `--format`, or write one file for each run"));
     }
     let is_plain = beside.is_none() && era.is_none() && seed.is_none() && rule.is_empty() && set.is_empty();
@@ -131,7 +131,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
                 "--era, --seed, --rule, --set and --beside cannot be combined with the arguments of \
                      a `trial replay era=…` line",
             )
-            .help("give those options as arguments instead: era=2.8.0 seed=7 rule=NAME=VALUE"));
+            .help("add those options to the `trial replay` line instead, as in era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let (ready, _) = from_line(&line::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;

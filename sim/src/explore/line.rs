@@ -215,10 +215,11 @@ impl Asked {
                 ));
                 Err(match &self.version {
                     Some(version) if version != own => problem.help(format!(
-                        "the line was printed by version {version}, and this is {own}; different \
-                             versions of Trial may generate different scenarios"
+                        "the `trial replay` line was printed by Trial {version}, but this is Trial \
+                             {own}; different versions of Trial may generate different scenarios"
                     )),
-                    _ => problem.help("check that the whole line was copied, and that this build printed it"),
+                    _ => problem.help("check that you copied the whole `trial replay` line, and that this build of \
+                         Trial printed it"),
                 }
                 .help("you can still replay the scenario file that `trial explore` wrote: trial replay found/FILE"))
             }

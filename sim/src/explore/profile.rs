@@ -230,13 +230,15 @@ impl Profile {
             Profile::Elections => "brokers are killed, sessions expire, controller requests are delayed",
             Profile::Durability => "machines lose power, disks fail",
             Profile::Network => "network links are partitioned, slowed down or reset",
-            Profile::Everything => "the faults of elections, durability and network together",
+            Profile::Everything => "all faults of the profiles elections, durability and network",
             Profile::Groups => {
-                "group members are killed, are slow, leave and rejoin; their coordinator moves"
+                "group members are killed, are slow, leave and rejoin; the group coordinator changes"
             }
             Profile::Clients => "producers with varied settings are killed and lose their connections",
             Profile::Quorum => "KRaft controllers are killed, are paused or lose their disks",
-            Profile::Transactions => "producers commit, abort and fence each other; their coordinator moves",
+            Profile::Transactions => {
+                "producers commit and abort transactions and fence each other; coordinators change"
+            }
         }
     }
 

@@ -131,10 +131,11 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
         };
     }
     let declared = summary.declared.iter();
-    let declared: Vec<String> =
-        declared.map(|(by, (lost, of))| format!("{} in {} by {by}", records(*lost), trials(*of))).collect();
+    let declared: Vec<String> = declared
+        .map(|(by, (lost, of))| format!("{} in {}, allowed by {by}", records(*lost), trials(*of)))
+        .collect();
     if !declared.is_empty() {
-        text += &paragraph("losses that the settings allow", &declared);
+        text += &paragraph("record losses that the settings allow", &declared);
     }
     if summary.quorum.1 > 0 {
         let count = |count: u64, one: &str, many: &str| match count {
@@ -143,7 +144,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
         };
         let died = count(summary.quorum.0, "once", "times");
         let elections = count(summary.quorum.1, "one election", "elections");
-        text += &format!("\ncontrollers went down {died}, and the quorum had {elections}\n");
+        text += &format!("\nKRaft controllers went down {died}, and the controller quorum had {elections}\n");
     }
     let Count { begun, committed, aborted, struck } = summary.transactions;
     if begun > 0 {
@@ -188,7 +189,7 @@ fn causes(summary: &Summary) -> String {
         }
     }
     text + &match summary.unattributed {
-        0 => "\n0 unattributed: the cause of every failure is known\n".to_owned(),
+        0 => "\n0 unattributed failures: the cause of every failure is known\n".to_owned(),
         some => format!(
             "\nunattributed: {}; {NO_CAUSE}\n`trial shrink` may make a rare failure frequent enough to find its cause\n",
             trials(some)

@@ -187,8 +187,12 @@ impl Aftermath {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
                     notes.extend(shrunk.in_words(scenario.steps.len()));
-                    let more = if shrunk.cut_short { "; `trial shrink` may shrink it further" } else { "" };
-                    notes.push(format!("the scenario was shrunk in {} tries{more}", shrunk.tries));
+                    let more = if shrunk.cut_short {
+                        "; `trial shrink` may find a smaller failing scenario"
+                    } else {
+                        ""
+                    };
+                    notes.push(format!("shrinking tried {} candidate scenarios{more}", shrunk.tries));
                     Some(Box::new(shrunk))
                 }
                 Err(problem) => {

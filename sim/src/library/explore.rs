@@ -220,7 +220,8 @@ impl ExploreCheck {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
             Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
-            None => "this run holds with the behaviour of the newest Kafka release; `trial why` looks for the cause"
+            None => "this run does not fail with the behaviour of the newest Kafka release; use `trial why` \
+                 to look for the cause"
                 .to_owned(),
         };
         if let Some(first) = failure.violations.first() {

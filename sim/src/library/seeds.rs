@@ -40,7 +40,7 @@ fn of_madsim() -> Result<Option<RangeInclusive<u64>>, Problem> {
     };
     let last = count.checked_sub(1).and_then(|others| first.checked_add(others)).ok_or_else(|| {
         Problem::new(format!("MADSIM_TEST_NUM={count} is not a valid number of seeds starting at {first}"))
-            .help("as in MADSIM_TEST_SEED=7 MADSIM_TEST_NUM=100")
+            .help("for example: MADSIM_TEST_SEED=7 MADSIM_TEST_NUM=100")
     })?;
     Ok(Some(first..=last))
 }

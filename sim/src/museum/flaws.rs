@@ -82,9 +82,9 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "truncation/stale-epoch-end-response",
         Rule("stale-epoch-answer", "dropped"),
-        "An OffsetsForLeaderEpoch response must be in flight while leadership moves away and back, \
-             on a connection that another partition keeps open, and must arrive before the follower \
-             sends a new request."
+        "An OffsetsForLeaderEpoch response must be in flight while leadership moves to another \
+             broker and back. Another partition must keep the connection open during that time. The \
+             response must then arrive before the follower sends a new request."
     ),
     flaw!("log/recovery-skips-epoch-zero", Rule("recovered-epochs", "newer")),
     flaw!("isr/admitted-below-epoch-start", Rule("isr-admission", "at-epoch-start")),
@@ -128,7 +128,8 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "producer/default-idempotence-not-applied",
         Rule("default-idempotence", "on"),
-        "A duplicate record does not fail a trial whose producer is not idempotent."
+        "Random runs cannot find this bug, because a duplicate record is not counted as a failure \
+             if the producer is not idempotent."
     ),
     flaw!("producer/unknown-producer", Rule("producer-memory", "by-time")),
     flaw!(

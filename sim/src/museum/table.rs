@@ -79,10 +79,11 @@ struct Row<'a> {
 }
 
 /// Explains the columns of the table of bugs.
-const LEGEND: &str = "`absent in` is the next tested release without the bug; the fix may be in an earlier release. \
-     `trials` (median) and `90 %` are the trials needed to find the bug, over nine seed ranges, and `s` \
-     is the median in processor seconds. `steps` gives the steps after and before shrinking. `control` \
-     is the number of trials in the release without the bug.";
+const LEGEND: &str = "`absent in` is the next tested release without the bug; the fix may be in an earlier release. Each \
+     bug is searched for in nine ranges of seeds. `trials` is the median number of random runs needed to \
+     find the bug, `90 %` is the 90th percentile, and `s` is the median in processor seconds. `steps` \
+     gives the number of scenario steps after and before shrinking. `control` is the number of runs in \
+     the release without the bug.";
 
 impl Museum<'_> {
     fn rows(&self) -> Vec<Row<'_>> {

@@ -104,7 +104,7 @@ impl fmt::Display for About {
             About::ConsumerOffsets => f.write_str("records appended to __consumer_offsets"),
             About::Reader(isolation, of) => write!(f, "records of {of} consumed with {isolation}"),
             About::Committed(group, of) => write!(f, "committed offset of group {group} for {of}"),
-            About::CommittedOffsets => f.write_str("exception from fetching committed offsets"),
+            About::CommittedOffsets => f.write_str("exception thrown when fetching committed offsets"),
         }
     }
 }

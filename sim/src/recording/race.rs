@@ -126,11 +126,14 @@ impl fmt::Display for Race {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if self.later > Micros::ZERO {
-            parts.push(format!("the recorded step starts {} ms later", self.later.0 / 1000));
+            parts.push(format!(
+                "the step of the recording starts {} ms later than by default",
+                self.later.0 / 1000
+            ));
         }
         if self.phase > Micros::ZERO {
             let millis = self.phase.0 / 1000;
-            parts.push(format!("the step starts {millis} ms later relative to heartbeats and other timers"));
+            parts.push(format!("the step is delayed by {millis} ms relative to heartbeats and other timers"));
         }
         match self.slow {
             Some(Slow::ZooKeeperBut(broker)) => {
@@ -149,13 +152,13 @@ impl fmt::Display for Race {
         match self.read_time {
             ReadTime::Settled => {}
             ReadTime::Soon => {
-                parts.push("the cluster state is read after one second without changes".to_owned())
+                parts.push("the cluster state is read once it has not changed for one second".to_owned())
             }
-            ReadTime::Later => parts.push("the cluster state is read a few seconds later".to_owned()),
+            ReadTime::Later => parts.push("the cluster state is read a few seconds later than by default".to_owned()),
             ReadTime::AfterScan => {
-                parts.push("the cluster state is read after the next scan for unclean elections".to_owned())
+                parts.push("the cluster state is read after the controller's next periodic scan for leaderless partitions".to_owned())
             }
-            ReadTime::AtOnce => parts.push("the cluster state is read immediately".to_owned()),
+            ReadTime::AtOnce => parts.push("the cluster state is read immediately after the step".to_owned()),
         }
         if self.same_client {
             parts.push("the producer of an earlier step is reused".to_owned());
@@ -181,11 +184,13 @@ impl fmt::Display for Race {
             Some((_, Drawn::Election(Some(winner)))) => {
                 parts.push(format!("the quorum's elections end with controller {winner} as the leader"));
             }
-            Some((_, Drawn::Election(None))) => {
-                parts.push("the quorum's elections have a different outcome".to_owned())
-            }
+            Some((_, Drawn::Election(None))) => parts
+                .push("the elections of the controller quorum end differently than by default".to_owned()),
             Some((_, Drawn::Placement)) => {
-                parts.push("the replica placement of a new topic starts at a different broker".to_owned());
+                parts.push(
+                    "the replica placement of a new topic starts at a different broker than by default"
+                        .to_owned(),
+                );
             }
         }
         for (done, order) in [("started", &self.start_order), ("stopped", &self.stop_order)] {

@@ -188,8 +188,8 @@ pub(super) fn registration(fenced: bool, in_controlled_shutdown: bool) -> String
 pub(super) fn quorum_state(process: &str, leader: i32, is_newest: bool, voted: i32) -> String {
     let epoch = if is_newest { "the newest epoch" } else { "an older epoch" };
     match (leader, voted) {
-        (-1, -1) => format!("{process}, without a leader in {epoch}"),
-        (-1, voted) => format!("{process}, without a leader in {epoch}, has voted for {voted}"),
-        (leader, _) => format!("{process}, led by {leader} in {epoch}"),
+        (-1, -1) => format!("{process}, knows no leader in {epoch}"),
+        (-1, voted) => format!("{process}, knows no leader in {epoch}, has voted for controller {voted}"),
+        (leader, _) => format!("{process}, the leader in {epoch} is controller {leader}"),
     }
 }

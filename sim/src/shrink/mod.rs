@@ -99,7 +99,7 @@ impl Shrunk {
         };
         vec![
             format!(
-                "{failure} in {}: {} steps, {before} before shrinking; {steady}",
+                "{failure} in {}: shrunk to {} steps from {before}; {steady}",
                 case.release,
                 scenario.steps.len()
             ),

@@ -32,7 +32,13 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     );
     page.say(0, "A bug marked with * is not simulated; `--format json` gives the reason.");
     if from.has_zookeeper() && !to.has_zookeeper() {
-        page.say(0, &format!("{to} has no ZooKeeper: a cluster that uses it must move to KRaft first, in 3.9 at the latest."));
+        page.say(
+            0,
+            &format!(
+                "Kafka {to} does not support ZooKeeper: migrate a ZooKeeper cluster to KRaft first, in 3.9 \
+             at the latest."
+            ),
+        );
     }
     let (priced, gone): (Vec<&Fix>, Vec<&Fix>) = gone.iter().partition(|fix| fix.has_price());
     if !priced.is_empty() {
@@ -70,7 +76,7 @@ struct Page {
 }
 
 const WEIGHTS: [(Weight, &str); 3] = [
-    (Weight::Outcome, "Changes the outcome of an incident"),
+    (Weight::Outcome, "Can change the outcome of an incident"),
     (Weight::Nuisance, "Causes a pause, a flood of requests, or a misleading response"),
     (Weight::Rare, "Rare"),
 ];

@@ -45,7 +45,8 @@ impl Cause {
         match self {
             Cause::Rule(change) => change.value_before().about,
             Cause::Release(_) => {
-                "A change in this Kafka release that Trial does not model as a release-dependent rule."
+                "This Kafka release changed something that none of Trial's rules (named differences \
+                     between releases) describes."
             }
             Cause::Known(name) => known(name).about,
         }
@@ -118,14 +119,16 @@ impl fmt::Display for FixingChanges {
         let FixingChanges { rules, known, release } = self;
         let mut parts: Vec<String> = rules.iter().map(Change::to_string).collect();
         if let (Some(release), true) = (release, rules.is_empty()) {
-            parts.push(format!("a change in Kafka {release} that is not modelled as a rule"));
+            parts.push(format!("an unidentified change in Kafka {release}"));
         }
         parts.extend(
-            known.iter().map(|known| format!("the known flaw {} ({}) prevented", known.name, known.source)),
+            known
+                .iter()
+                .map(|known| format!("the removal of the known flaw {} ({})", known.name, known.source)),
         );
         f.write_str(&parts.join(" together with "))?;
         match (release, rules.is_empty()) {
-            (Some(_), false) => f.write_str(", with the message versions of that release"),
+            (Some(_), false) => f.write_str(", and the message versions of that Kafka release"),
             _ => Ok(()),
         }
     }

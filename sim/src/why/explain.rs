@@ -22,7 +22,9 @@ impl Known {
         let end = match self.end {
             End::Never => "The newest release that Trial simulates has this flaw.".to_owned(),
             End::KRaft => "Clusters with KRaft do not have this flaw.".to_owned(),
-            End::In(release) => format!("New clusters with KRaft do not have this flaw from {release} on."),
+            End::In(release) => {
+                format!("In Kafka {release} and later, newly created KRaft clusters do not have this flaw.")
+            }
         };
         vec![
             format!("Known flaw {} ({}): {} {end}", self.name, self.source, self.about),
@@ -58,12 +60,15 @@ fn of_cure(cure: &FixingChanges, here: &str) -> Vec<String> {
     for change in &cure.rules {
         let Change { rule, from, to, source, since } = change;
         all.push(format!("Fixed in {since} ({source}) by a change of the rule {rule}."));
-        all.push(format!("The rule decides: {}", change.question()));
+        all.push(format!("This rule answers the question: {}", change.question()));
         all.push(format!("Behaviour in {here} ({from}): {}", change.value_before().about.trim()));
         all.push(format!("Behaviour since {since} ({to}): {}", change.value().about.trim()));
     }
     if let (Some(release), true) = (cure.release, cure.rules.is_empty()) {
-        all.push(format!("The failure does not occur in {release}. No single release-dependent rule explains the difference."));
+        all.push(format!(
+            "The failure does not occur in Kafka {release}. Trial found no single change in behaviour \
+             that explains why."
+        ));
     }
     all.extend(cure.known.iter().flat_map(|known| known.sentences()));
     all

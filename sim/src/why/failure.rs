@@ -56,9 +56,12 @@ impl Failure {
                 return Err(Problem::new(format!("there is no property `{name}`")).near_or_list(name, known));
             }
         };
-        Err(Problem::new(format!("`{name}` can be explored and replayed, but not shrunk or explained"))
-            .help(why)
-            .help("`trial replay` prints the events of the run"))
+        Err(Problem::new(format!(
+            "a run that fails with `{name}` can be replayed, but `trial shrink` and `trial why` do not \
+             support this failure"
+        ))
+        .help(why)
+        .help("`trial replay` prints the events of the run"))
     }
 
     /// Returns the name of the violated property or of the allowed kind of record loss.
@@ -141,7 +144,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Violates(property) => write!(f, "{property}"),
-            Failure::Loses(loss) => write!(f, "the loss that {} allows", loss.name()),
+            Failure::Loses(loss) => write!(f, "the loss of records that {} allows", loss.name()),
         }
     }
 }

@@ -175,9 +175,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "unheard-answer",
         source: "KIP-227",
-        about: "In a fetch session a leader sends each high watermark once. A follower that has ignored that \
-                response, for example because it had to truncate, does not learn the high watermark until there is \
-                another record.",
+        about: "In a fetch session, a leader sends each new high watermark in only one response. If a \
+             follower ignores that response, for example because it has to truncate, the follower does \
+             not learn the high watermark until another record is appended.",
         end: End::Never,
         subject: Subject::Answering,
         evidence: Evidence::Decision,
@@ -230,9 +230,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "last-leader",
         source: "KIP-966",
-        about: "If none of the replicas that were in sync has shut down cleanly, there is no eligible \
-             leader replica, and the last known leader is elected again. That broker may have lost its \
-             page cache while another replica has every record.",
+        about: "If none of the in-sync replicas has shut down cleanly, there is no eligible leader \
+             replica, and the last known leader is elected again. That broker may have lost the records \
+             in its page cache, even though another replica has every record.",
         end: End::Never,
         subject: Subject::Controlling,
         evidence: Evidence::CommittedRecordLost,
@@ -241,9 +241,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "eligible-replicas",
         source: "KIP-966",
-        about: "A replica that was in sync stays eligible when its partition is reassigned to other \
-             brokers. If the partition is reassigned back while the ISR is empty, that replica is \
-             elected with an empty log.",
+        about: "A replica that was in sync remains an eligible leader replica when its partition is \
+             reassigned to other brokers. If the partition is reassigned back while the ISR is empty, \
+             that replica is elected with an empty log.",
         end: End::Never,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
@@ -290,9 +290,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "large-batch",
         source: "KAFKA-8350",
-        about: "A producer splits a batch that is too large for its topic into parts of batch.size. If the \
-             split gives the same batch, the producer keeps resending it until the batch expires or the \
-             sender thread dies.",
+        about: "When a batch is too large for its topic, the producer splits it into parts of batch.size \
+             bytes. If splitting leaves the batch unchanged, the producer keeps resending the batch \
+             until it expires or the sender thread dies.",
         end: End::In(Release::new(4, 2, 0)),
         subject: Subject::Producing,
         evidence: Evidence::Decision,
@@ -324,9 +324,9 @@ pub const KNOWN: &[Known] = &[
         name: "stopped-follower",
         source: "KAFKA-13972",
         about: "If a broker registers a new ZooKeeper session before the controller has noticed the loss \
-             of the old one, the controller stops and starts the broker's replicas. A replica outside \
-             the ISR gets no new leader epoch. The broker therefore obeys the StopReplica but ignores \
-             the LeaderAndIsr, and the replica never fetches again.",
+             of the old session, the controller stops and starts the broker's replicas. A replica \
+             outside the ISR gets no new leader epoch. The broker therefore obeys the StopReplica \
+             request but ignores the LeaderAndIsr request, and the replica never fetches again.",
         end: End::KRaft,
         subject: Subject::Storing,
         evidence: Evidence::Decision,

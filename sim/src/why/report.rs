@@ -98,12 +98,13 @@ fn line(told: &Told, width: usize) -> String {
 fn test_in_words(support: &Support) -> Vec<String> {
     let Support { same_until, pairs, without_fix, with_fix, evidence } = support;
     let with_fix = match with_fix {
-        0 => "in none with the fix".to_owned(),
+        0 => "in none of them with the fix".to_owned(),
         some => format!("in {some} with the fix, where the failure may have another cause"),
     };
     let test = format!(
-        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and \
-             network delays, the failure recurs in {without_fix} without the fix, and {with_fix}.",
+        "Test of the fix: the run is the same with and without the fix for the first {} ms. In \
+             {pairs} runs with other seeds and network delays, the failure recurs in {without_fix} \
+             without the fix, and {with_fix}.",
         same_until.millis()
     );
     evidence.iter().map(|sentence| format!("In this run: {sentence}")).chain([test]).collect()
@@ -121,8 +122,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let more = others.split_off(others.len().min(OTHER_FIXES)).len();
         let more = if more > 0 { format!(" or {more} more") } else { String::new() };
         lines.extend(indented(&format!(
-            "this one run passes with {}{more}; that does not show a cause, because changing a rule \
-                 also changes the timing",
+            "this particular run also passes with {}{more}; that does not show a cause of the \
+                 failure, because changing a rule also changes the timing of the run",
             others.join(", ")
         )));
     }
@@ -138,7 +139,7 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let some = unique.join(", ");
         lines.extend(indented(&format!(
-            "  with any other single change of a later release the run still fails: {some}{more}"
+            "  the run still fails with each of these other Kafka changes applied alone: {some}{more}"
         )));
     }
     let all = |breaks: Option<bool>| {
@@ -175,7 +176,9 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         [step] => lines.extend(indented(&format!("without {step} the run still fails"))),
         [.., last] if needless.len() <= NEEDLESS => {
             let others = needless[..needless.len() - 1].join(", ");
-            lines.extend(indented(&format!("without {others} or {last} the run still fails")));
+            lines.extend(indented(&format!(
+                "the run still fails if any one of these steps is removed: {others} or {last}"
+            )));
         }
         _ => {
             let count = needless.len();
@@ -213,7 +216,7 @@ fn plot(why: &Why) -> Vec<String> {
     let chances = &why.chances;
     let futures = chances[0].futures;
     let mut lines = vec![format!(
-        "Probability of the failure: {futures} reruns from each of {} points in time",
+        "Probability of the failure, from {futures} random continuations of the run at each of {} points in time",
         chances.len()
     )];
     let every = chances.len().div_ceil(COLUMNS).max(1);
@@ -253,9 +256,9 @@ fn plot(why: &Why) -> Vec<String> {
             )
         }
         None if chances.iter().all(|chance| chance.failed == chance.futures) => {
-            "  The failure does not depend on chance: every rerun from every point fails.".to_owned()
+            "  The failure does not depend on chance: every random continuation of the run fails, wherever it starts.".to_owned()
         }
-        None => "  No single point decided the failure: its probability never jumps by 25 percentage points.".to_owned(),
+        None => "  No single moment decided the failure: its probability never jumps by 25 percentage points.".to_owned(),
     });
     lines
         .into_iter()

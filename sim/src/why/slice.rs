@@ -132,7 +132,7 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
 /// Describes in a sentence how a record was lost. Returns `None` if it was not lost.
 fn how_lost(record: &Audited) -> Option<String> {
     let Fate::Lost { declared, how } = &record.fate else { return None };
-    let by = declared.map_or(String::new(), |by| format!(", as {by} allows"));
+    let by = declared.map_or(String::new(), |by| format!(" (allowed by {by})"));
     Some(format!("{} is lost{by}: {how}.", record.name))
 }
 

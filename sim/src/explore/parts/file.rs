@@ -77,7 +77,7 @@ impl Finished {
         let name = path.display();
         let damaged = || {
             Problem::new(format!("{name} is damaged"))
-                .help("delete the file, and run that part of the search again")
+                .help("delete the file, and rerun the `trial explore --part` command that wrote it")
         };
         let bytes =
             std::fs::read(path).map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))?;
@@ -85,14 +85,14 @@ impl Finished {
         let file: Value = serde_json::from_slice(text).map_err(|_| damaged())?;
         if let Some(format) = file["format"].as_u64().filter(|format| *format > FORMAT) {
             return Err(Problem::new(format!(
-                "{name} has format {format}, and trial {BUILD} reads format {FORMAT}"
+                "{name} has file format version {format}, but trial {BUILD} reads only version {FORMAT}"
             ))
             .help("combine the result files with the version of Trial that wrote them"));
         }
         let build = file["trial"].as_str().ok_or_else(damaged)?;
         if build != BUILD {
             return Err(Problem::new(format!(
-                "{name} was written by trial {build}, and this is trial {BUILD}"
+                "{name} was written by trial version {build}, but this program is version {BUILD}"
             ))
             .help(
                 "use the same version of Trial to run all parts of a search and to combine their results",

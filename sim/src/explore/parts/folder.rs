@@ -31,9 +31,11 @@ impl Sum {
     pub fn of(folder: &Path) -> Result<Sum, Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
-            Problem::new(format!("{} contains no finished part of a search", folder.display())).help(
-                "`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search",
-            )
+            Problem::new(format!(
+                "{} contains no finished part of a search (a result file of `trial explore --part`)",
+                folder.display()
+            ))
+            .help("`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search")
         })?;
         let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect();
@@ -82,15 +84,15 @@ fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<Finished, 
     let Some((own, other)) = search.difference(&part.search) else { return Ok(part) };
     let name = path.display();
     Err(Problem::new(format!(
-        "{name} belongs to another search: it has {other}, but {search_name} has {own}"
+        "{name} is the result of a different `trial explore` search: it has {other}, but {search_name} has {own}"
     ))
-    .help("give each search its own directory with `--found DIRECTORY`"))
+    .help("use a separate `--found DIRECTORY` for each `trial explore` search"))
 }
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
     let cannot = |error| {
         Problem::new(format!("{} cannot be read: {error}", folder.display()))
-            .help("expected the directory that `trial explore --part` was given with `--found`")
+            .help("expected the directory that was passed to `trial explore --part` as `--found`")
     };
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(cannot)? {

@@ -63,7 +63,8 @@ impl Part {
             [] => {
                 let all = SCHEDULERS.map(|one| format!("{} of {}", one.variable, one.name));
                 Err(format!(
-                    "none of these variables is set: {}; give the part number explicitly, as in 1/{of}",
+                    "the part number cannot be read from the environment, because none of these \
+                         variables is set: {}; give the number explicitly, as in 1/{of}",
                     all.join(", ")
                 ))
             }

@@ -66,7 +66,9 @@ impl Search {
         let own = |(file, cluster)| serde_json::from_value(cluster).map(|cluster| Own { file, cluster });
         let cluster = self.cluster.clone().map(own).transpose();
         let cluster = cluster.map_err(|error| {
-            Problem::new(format!("cannot read the cluster stored in the result files of the search: {error}"))
+            Problem::new(format!(
+                "cannot read the cluster definition in the result files of `trial explore --part`: {error}"
+            ))
         })?;
         let question = Question::read(&self.era, &self.rules, &self.profile, &self.properties)?;
         Ok(Question { ground: BaseCluster { cluster, set: self.set.clone() }, ..question })
