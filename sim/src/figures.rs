@@ -267,8 +267,8 @@ impl Figures {
         let open =
             (self.open > 0).then(|| format!("{} {} in OPEN transactions", self.open, records(self.open)));
         let leaderless = self.left_leaderless.split_first().map(|(first, others)| match others.len() {
-            0 => format!("{first} ends WITHOUT A LEADER"),
-            more => format!("partitions {first} and {more} more end WITHOUT A LEADER"),
+            0 => format!("{first} ends the run WITHOUT A LEADER"),
+            more => format!("{first} and {more} more partitions end the run WITHOUT A LEADER"),
         });
         open.into_iter().chain(leaderless).collect()
     }

@@ -195,7 +195,7 @@ impl fmt::Display for Told {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let acks = acks_name(self.acks);
         match self.outcome {
-            Outcome::Open => write!(f, "no result yet, acks={acks}"),
+            Outcome::Open => write!(f, "no acknowledgement or error yet, acks={acks}"),
             // A request with `acks=0` has no response: it counts as complete once it is sent.
             Outcome::Acked(at, _) if self.acks == Acks::None => {
                 write!(f, "sent at {} ms, acks={acks}", at.millis())

@@ -115,7 +115,9 @@ impl Anomaly {
             (Kind::Unseen, all) if all == self.about.len() => {
                 "the record was lost before any consumer read it"
             }
-            (Kind::Unseen, _) => "the records are not read yet, or were lost before any consumer read them",
+            (Kind::Unseen, _) => {
+                "the records have not been read yet, or were lost before any consumer read them"
+            }
             (Kind::NonmonotonicSend, all) if all == self.about.len() => {
                 "an earlier record was lost, and its offset was reused"
             }

@@ -65,8 +65,8 @@ pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
         return None;
     }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
-    let verb = if isr.len() == 1 { "is" } else { "are all" };
-    Some(format!("the ISR [{}] {verb} down, and no other replica may be elected", isr.join(",")))
+    let members = if isr.len() == 1 { "the only member" } else { "every member" };
+    Some(format!("{members} of the ISR [{}] is down, and no other replica may be elected", isr.join(",")))
 }
 
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.

@@ -35,12 +35,14 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             Fate::Duplicate(offset) => format!("kept as a duplicate at offset {offset}"),
             Fate::KeptFrom(start) => format!("kept from offset {start} on; the operator deleted the rest"),
             Fate::Deleted(start) => format!("deleted by the operator, below log start offset {start}"),
-            Fate::TopicDeleted => "deleted by the operator, with its topic".to_owned(),
+            Fate::TopicDeleted => "deleted when the operator deleted its topic".to_owned(),
             Fate::NotPromised => "not promised".to_owned(),
             Fate::Aborted => "aborted".to_owned(),
             Fate::Open => "in an open transaction".to_owned(),
             Fate::Torn(marker) => {
-                format!("LOST: its transaction was committed, and the marker at offset {marker} aborted it")
+                format!(
+                    "LOST: its transaction was reported as committed, but the marker at offset {marker} aborted it"
+                )
             }
             Fate::Waiting => "its partition waits for a leader".to_owned(),
             Fate::Lost { declared: Some(declared), how } => format!("lost, as {declared} allows: {how}"),
@@ -129,7 +131,10 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
             }
         }
         if waiting > 0 {
-            let _ = write!(out, "; {waiting} batches on replicas that wait for a leader");
+            let _ = write!(
+                out,
+                "; {waiting} batches are stored on replicas, but their partition waits for a leader"
+            );
         }
         out.push('\n');
     }

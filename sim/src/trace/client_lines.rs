@@ -53,8 +53,12 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { decided: Some(*decided), ..plain(Zoom::Story, text) }
         }
         ClientNote::NumbersFromZero { partition, epoch, decided } => {
-            let wording =
-                listed(Zoom::Story, "restarts its sequence numbers FROM 0, in epoch ", epoch.to_string(), "");
+            let wording = listed(
+                Zoom::Story,
+                "restarts its sequence numbers FROM 0, in producer epoch ",
+                epoch.to_string(),
+                "",
+            );
             scene.ongoing(*partition, Wording { decided: Some(*decided), ..wording })
         }
         ClientNote::AsksForEpoch { transactional_id } => {
@@ -83,7 +87,10 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::TransactionsEnd { error, decided } => {
-            let text = format!("FATAL error, NO further transactions: {}", error.name(scene.era()));
+            let text = format!(
+                "has a FATAL error, and can run NO further transactions: {}",
+                error.name(scene.era())
+            );
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::BufferFull { .. } => {
@@ -92,8 +99,10 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {
-                1 => format!("{partition}: its batch is too large, but fits batch.size: retries the batch"),
-                _ => format!("{partition}: its batch is too large: splits it into {parts} batches"),
+                1 => format!(
+                    "{partition}: a batch is rejected as too large, but fits in batch.size: retries it unsplit"
+                ),
+                _ => format!("{partition}: a batch is rejected as too large: splits it into {parts} batches"),
             };
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
@@ -114,7 +123,8 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::Rebootstraps => {
-            let text = "reaches no known broker: discards its metadata, and uses bootstrap.servers again";
+            let text =
+                "cannot reach any known broker: discards its metadata, and uses bootstrap.servers again";
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::TopicForgotten { topic } => {

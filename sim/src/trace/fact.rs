@@ -93,7 +93,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             scene.if_recorded(Zoom::Effects)?;
             let event = match event {
                 ChannelEvent::Connected { .. } => "connected",
-                ChannelEvent::Accepted => "connection accepted, but no response",
+                ChannelEvent::Accepted => "connection accepted, but the peer does not respond",
                 ChannelEvent::Failed => "could not connect",
                 ChannelEvent::Disconnected => "disconnected",
             };
@@ -119,7 +119,7 @@ fn message(
         MessageEvent::Sent => format!("→ {to}: {text}"),
         MessageEvent::Arrived => format!("{text} arrives at {to}"),
         MessageEvent::Held => format!("{text} is HELD on its way to {to}"),
-        MessageEvent::Released => format!("{text} is released to {to}"),
+        MessageEvent::Released => format!("{text} is no longer held, and continues to {to}"),
         MessageEvent::Lost => format!("{text} is LOST on its way to {to}"),
     };
     Some(lines::plain(zoom, text))

@@ -95,14 +95,19 @@ pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String)
     let again = scene.names.done_again();
     if again.is_empty() {
         let RecordRange { partition, from, to } = portion;
-        return (Zoom::Messages, format!("has processed {partition} up to offset {}, from {from}", to.0 - 1));
+        return (
+            Zoom::Messages,
+            format!("has processed {partition} from offset {from} to offset {}", to.0 - 1),
+        );
     }
     let names = match again {
         [first, .., last] if again.len() > 6 => format!("{first} to {last}"),
         few => few.join(", "),
     };
     match member_of(scene).is_some_and(|member| member.application.processing.once_per_key) {
-        true => (Zoom::Story, format!("finds the key of {names} in its table: skips the duplicate")),
+        true => {
+            (Zoom::Story, format!("finds the key of {names} in its deduplication table: skips the duplicate"))
+        }
         false => (Zoom::Story, format!("processes {names} AGAIN")),
     }
 }
@@ -121,7 +126,7 @@ pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
             let parts = assignment.iter().map(|(id, own)| format!("{} {}", member(id), partitions(own)));
             let parts: Vec<String> = parts.collect();
             let assignor = assignor.as_deref().unwrap_or("none");
-            format!("as group leader, assigns with {assignor}: {}", few(&parts, ", "))
+            format!("as group leader, assigns partitions with the {assignor} assignor: {}", few(&parts, ", "))
         }
         ClientNote::PollTimedOut { interval } => {
             format!("has not been polled for {} ms, and LEAVES its group", interval.millis())
@@ -135,7 +140,9 @@ pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
 pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (Zoom, String) {
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),
-        RebalanceEvent::Lost(lost) => format!("has LOST {}: it is too late to commit", partitions(lost)),
+        RebalanceEvent::Lost(lost) => {
+            format!("has LOST {}: it is too late to commit offsets", partitions(lost))
+        }
         RebalanceEvent::Assigned(added) if added.is_empty() && has_none => "is assigned NOTHING".to_owned(),
         RebalanceEvent::Assigned(added) if added.is_empty() => {
             return (Zoom::Messages, "is assigned no new partitions".to_owned());
@@ -178,8 +185,8 @@ fn rebalance_reason(reason: Reason) -> &'static str {
         Reason::Left => "a member has left",
         Reason::Silent => "a member's session timed out",
         Reason::NeverSynced => "members never sent SyncGroup",
-        Reason::NotStored => "the assignment could not be written",
-        Reason::PutOut => "a removed member's session expired",
+        Reason::NotStored => "the coordinator could not write the assignment",
+        Reason::PutOut => "the session of an already removed member expired",
     }
 }
 
@@ -218,11 +225,11 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
             let (leader, members) = (member(leader), few(&members, ", "));
             (
                 Zoom::Story,
-                format!("group {group}: generation {generation} starts: {members}; leader {leader}"),
+                format!("group {group}: generation {generation} starts with {members}; leader {leader}"),
             )
         }
         GroupNote::GenerationBegan { generation, .. } => {
-            (Zoom::Story, format!("group {group}: generation {generation} is empty"))
+            (Zoom::Story, format!("group {group}: generation {generation} has no members"))
         }
         GroupNote::Stable { generation } => {
             (Zoom::Messages, format!("group {group}: generation {generation} is stable"))
@@ -235,13 +242,15 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
             (Zoom::Story, format!("group {group}: offsets of {} are DELETED", partitions(forgotten)))
         }
         GroupNote::Forgotten => {
-            (Zoom::Story, format!("group {group}: deleted, it has no members or offsets"))
+            (Zoom::Story, format!("group {group}: deleted because it has no members or offsets"))
         }
         GroupNote::Loaded { generation, members, offsets } => {
             let what = format!("generation {generation}, {members} members, offsets of {offsets} partitions");
             (Zoom::Story, format!("group {group}: loaded from the log: {what}"))
         }
-        GroupNote::Unloaded => (Zoom::Story, format!("group {group}: unloaded, the coordinator has moved")),
+        GroupNote::Unloaded => {
+            (Zoom::Story, format!("group {group}: unloaded because another broker is now its coordinator"))
+        }
     }
 }
 

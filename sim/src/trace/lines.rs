@@ -207,11 +207,19 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
             let known = view.is_some_and(|view| view.leader_epoch == *epoch);
             let zoom = if known { Zoom::Messages } else { Zoom::Story };
-            plain(zoom, format!("{of}rejects leader {}: {}", epoch_of(*epoch), error.name(scene.era())))
+            plain(
+                zoom,
+                format!(
+                    "{of}rejects the controller's request with leader {}: {}",
+                    epoch_of(*epoch),
+                    error.name(scene.era())
+                ),
+            )
         }
-        ReplicaNote::LeaderUnavailable { epoch, leader: BrokerId::NONE } => {
-            plain(Zoom::Story, format!("{of}learns that {} has no leader: keeps its role", epoch_of(*epoch)))
-        }
+        ReplicaNote::LeaderUnavailable { epoch, leader: BrokerId::NONE } => plain(
+            Zoom::Story,
+            format!("{of}learns that {} has no leader: keeps its current role", epoch_of(*epoch)),
+        ),
         ReplicaNote::LeaderUnavailable { epoch, leader } => {
             let leader = scene.broker(*leader);
             let epoch = epoch_of(*epoch);
@@ -260,9 +268,10 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::PartitionFailed => {
             plain(Zoom::Story, format!("{of}STOPS replicating: its fetcher marks the partition as failed"))
         }
-        ReplicaNote::HighWatermarkLost => {
-            plain(Zoom::Story, format!("{of}CANNOT COMMIT: its old high watermark is not in its log"))
-        }
+        ReplicaNote::HighWatermarkLost => plain(
+            Zoom::Story,
+            format!("{of}CANNOT COMMIT records: its high watermark is below its log start offset"),
+        ),
         ReplicaNote::LagCheckFailed => plain(
             Zoom::Story,
             format!("{of}the ISR shrink check FAILS: an ISR member is not an assigned replica"),
@@ -274,7 +283,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let leader = scene.broker(*leader);
             plain(
                 Zoom::Story,
-                format!("{of}its fetcher from {leader} DIES: the fetched data cannot be appended"),
+                format!("{of}its fetcher thread for {leader} DIES: the fetched data cannot be appended"),
             )
         }
         ReplicaNote::AskedEpochEnd { leader, epoch } => {
@@ -344,7 +353,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let who = scene.nodes.name(*from);
             plain(
                 Zoom::Story,
-                format!("{of}{who} sends the batch at offset {offset} AGAIN: not appended twice"),
+                format!("{of}{who} sends the batch at offset {offset} AGAIN: the duplicate is not appended"),
             )
         }
         ReplicaNote::ReadRefused { from, offset, error, .. } => {
@@ -384,7 +393,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let empty = *log_end_offset == Offset::ZERO && *cut_bytes == 0;
             plain(
                 if empty { Zoom::Messages } else { Zoom::Story },
-                format!("{of}recovers its log from offset {from}: it ends at {log_end_offset}{cut}"),
+                format!("{of}recovers its log from offset {from}: the log ends at {log_end_offset}{cut}"),
             )
         }
     };
@@ -416,12 +425,15 @@ fn high_watermark(
         [] => plain(zoom, format!("{of}learns that the high watermark is {to}")),
         [_] => plain(
             zoom,
-            format!("{of}high watermark {from} → {to}{stable}: it is alone in the ISR {}", isr(members)),
+            format!(
+                "{of}high watermark {from} → {to}{stable}: the leader is alone in the ISR {}",
+                isr(members)
+            ),
         ),
         _ if !forgotten.is_empty() => plain(
             zoom,
             format!(
-                "{of}high watermark {from} → {to}{stable}: the ISR is {}, but it does not wait for {}",
+                "{of}high watermark {from} → {to}{stable}: the ISR is {}, but the leader does not wait for {}",
                 isr(members),
                 isr(forgotten)
             ),
@@ -479,9 +491,10 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
                 error.name(scene.era())
             ),
         ),
-        BrokerNote::ShutdownHangs => {
-            plain(Zoom::Story, "HANGS with closed ports: its shutdown and a fetcher wait for each other")
-        }
+        BrokerNote::ShutdownHangs => plain(
+            Zoom::Story,
+            "HANGS with closed ports: its shutdown thread and a fetcher thread wait for each other",
+        ),
         BrokerNote::LogDirectoryFailed => plain(Zoom::Story, "its log directory FAILED"),
     }
 }
@@ -492,13 +505,14 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             Zoom::Story,
             format!("{} wins {CONTROLLER}: controller epoch {epoch}", scene.nodes.name(scene.node)),
         ),
-        ControllerNote::Follows { .. } => {
-            plain(Zoom::Messages, format!("{} sees another controller", scene.nodes.name(scene.node)))
-        }
+        ControllerNote::Follows { .. } => plain(
+            Zoom::Messages,
+            format!("{} sees that another broker is the controller", scene.nodes.name(scene.node)),
+        ),
         ControllerNote::Initialized { brokers, partitions } => plain(
             Zoom::Story,
             format!(
-                "has set its watches and loaded {partitions} partitions; live: {}",
+                "has set its watches and loaded {partitions} partitions; live brokers: {}",
                 scene.brokers(brokers)
             ),
         ),
@@ -572,8 +586,8 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         ControllerNote::Imbalance { broker, led_elsewhere, preferred_of, allowed_percentage } => plain(
             Zoom::Story,
             format!(
-                "{} is the preferred leader of {preferred_of} partitions, others lead {led_elsewhere}: \
-                     imbalance {} %, allowed {allowed_percentage} %",
+                "{} is the preferred leader of {preferred_of} partitions, but other brokers lead \
+                     {led_elsewhere} of them: imbalance {} %, allowed {allowed_percentage} %",
                 scene.broker(*broker),
                 led_elsewhere * 100 / preferred_of,
             ),
@@ -582,7 +596,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{partition}: NO leader can be elected: {reason}"))
         }
         ControllerNote::WriteRefused { path, .. } if path == CONTROLLER_EPOCH => {
-            plain(Zoom::Story, "its write is REJECTED: /controller_epoch has changed")
+            plain(Zoom::Story, "its ZooKeeper write is REJECTED: /controller_epoch has changed")
         }
         ControllerNote::ShutdownRefused { broker, error } => plain(
             Zoom::Story,
@@ -641,7 +655,7 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Messages, format!("{path} ← {data}, version {version}, by {}", name(by)))
         }
         ZooKeeperNote::Changed { path, version, by, .. } => {
-            plain(Zoom::Messages, format!("{path} changes, version {version}, by {}", name(by)))
+            plain(Zoom::Messages, format!("{path} is changed to version {version} by {}", name(by)))
         }
         // At the default level of detail, this znode deletion has no line of its own. It is mentioned in the line that
         // reports the end of the ZooKeeper session.

@@ -54,7 +54,7 @@ pub fn request(request: &Request, era: &Era) -> String {
                 format!("{} from {}{}", part.partition, part.fetch_offset, epoch(part.current_leader_epoch))
             });
             let gone =
-                fetch.forgotten.iter().map(|partition| format!("{partition} removed from the session"));
+                fetch.forgotten.iter().map(|partition| format!("{partition} removed from the fetch session"));
             // An incremental fetch request lists only the partitions that changed in the fetch session.
             match joined(asked.chain(gone)) {
                 nothing if nothing.is_empty() => "(session unchanged)".to_owned(),
@@ -65,7 +65,7 @@ pub fn request(request: &Request, era: &Era) -> String {
             let query = match query {
                 OffsetQuery::Earliest => "earliest".to_owned(),
                 OffsetQuery::Latest => "latest".to_owned(),
-                OffsetQuery::AtOrAfter(timestamp) => format!("at or after {}", timestamp.0),
+                OffsetQuery::AtOrAfter(timestamp) => format!("at or after timestamp {}", timestamp.0),
             };
             format!("{partition} {query}{}", epoch(*current))
         })),
@@ -83,7 +83,11 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::UpdateMetadata(control) => {
             let live: Vec<BrokerId> = control.live_brokers.iter().map(|(broker, _)| *broker).collect();
             let partitions = joined(control.partitions.iter().map(leadership));
-            format!("controller epoch {}; live {}; {partitions}", control.controller_epoch, isr(&live))
+            format!(
+                "controller epoch {}; live brokers {}; {partitions}",
+                control.controller_epoch,
+                isr(&live)
+            )
         }
         Request::StopReplica(control) => {
             let partitions = control
@@ -123,7 +127,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::DescribeProducers(request) => joined(request.partitions.iter().map(ToString::to_string)),
         Request::DeleteRecords(delete) => {
             joined(delete.partitions.iter().map(|(partition, before)| match before.0 {
-                -1 => format!("{partition} below the high watermark"),
+                -1 => format!("{partition} records below the high watermark"),
                 before => format!("{partition} below {before}"),
             }))
         }
@@ -151,7 +155,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         }
         Request::ListPartitionReassignments(_) => "all partitions".to_owned(),
         Request::FetchSnapshot(request) => {
-            format!("snapshot up to {}, from byte {}", request.snapshot.offset.0 - 1, request.position)
+            format!("snapshot up to offset {}, from byte {}", request.snapshot.offset.0 - 1, request.position)
         }
         Request::Vote(request) => quorum_lines::vote(request),
         Request::BeginQuorumEpoch(request) => format!("{} leads in epoch {}", request.leader, request.epoch),
@@ -214,7 +218,10 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                     )
                 }
                 (None, None) if part.snapshot.is_some() => {
-                    format!("{} offset is below the log start: a snapshot is needed", part.partition)
+                    format!(
+                        "{}: the fetch offset is below the log start offset, so a snapshot is needed",
+                        part.partition
+                    )
                 }
                 (None, None) => {
                     let records = names.cells(part.partition, &part.records);

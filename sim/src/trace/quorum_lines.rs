@@ -15,7 +15,10 @@ use kafka::note::QuorumNote;
 pub fn vote(request: &VoteRequest) -> String {
     let VoteRequest { candidate, epoch, log_end, pre_vote, .. } = request;
     let asks = if *pre_vote == Some(true) { "requests a pre-vote in" } else { "is a candidate in" };
-    format!("{candidate} {asks} epoch {epoch}, its log ends at {} of epoch {}", log_end.offset, log_end.epoch)
+    format!(
+        "{candidate} {asks} epoch {epoch}, its log ends at offset {} in epoch {}",
+        log_end.offset, log_end.epoch
+    )
 }
 
 pub fn vote_response(answer: &VoteResponse, era: &Era) -> String {
@@ -52,7 +55,10 @@ pub fn heartbeat(request: &BrokerHeartbeatRequest) -> String {
         (false, true) => ", wants to stay fenced",
         (false, false) => "",
     };
-    format!("broker {} has read up to {}{wants}", request.broker, request.metadata_offset)
+    format!(
+        "broker {} has read the metadata log up to offset {}{wants}",
+        request.broker, request.metadata_offset
+    )
 }
 
 pub fn heartbeat_response(answer: &BrokerHeartbeatResponse, era: &Era) -> String {
@@ -100,7 +106,7 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             let voters = scene.nodes.quorum_controller(scene.node).map_or(0, |(_, raft)| raft.voters().len());
             let majority = match voters {
                 0 | 1 => String::new(),
-                _ => format!(": {} of {voters} voters are a majority", voters / 2 + 1),
+                _ => format!(": a majority is {} of {voters} voters", voters / 2 + 1),
             };
             plain(Zoom::Story, format!("leads the metadata quorum, {}{majority}", epoch_of(*epoch)))
         }
@@ -133,7 +139,7 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
         ),
         QuorumNote::SnapshotUnreadable { end } => plain(
             Zoom::Story,
-            format!("cannot read its snapshot up to offset {}: it is INCOMPLETE", end.0 - 1),
+            format!("cannot read its snapshot up to offset {}: the snapshot is INCOMPLETE", end.0 - 1),
         ),
         QuorumNote::TruncationRefused { to, committed } => plain(
             Zoom::Story,
@@ -153,11 +159,12 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             } else {
                 "still has a valid session"
             };
-            let text = format!("does not register {}: its old process {old}", scene.broker(*broker));
+            let text =
+                format!("does not register {}: the broker's previous process {old}", scene.broker(*broker));
             Wording { once: true, ..controller_line(text) }
         }
         QuorumNote::BrokerFenced { broker, fenced: true } => {
-            controller_line(format!("fences {}: it cannot be a leader", scene.broker(*broker)))
+            controller_line(format!("fences {}: that broker cannot be a leader", scene.broker(*broker)))
         }
         QuorumNote::BrokerFenced { broker, fenced: false } => {
             controller_line(format!("unfences {}", scene.broker(*broker)))

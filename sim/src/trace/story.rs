@@ -303,7 +303,7 @@ fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
     let has = |is: &dyn Fn(&str) -> bool| cells.iter().any(|cell| is(cell));
     let mut marks = Vec::new();
     if has(&|cell| cell.starts_with('#')) {
-        marks.push("#12 the record at offset 12, which has no name");
+        marks.push("#12 is the record at offset 12 (the scenario gives it no name)");
     }
     if has(&|cell| cell == LAST_STABLE) {
         marks.push("~ is the last stable offset: read_committed consumers stop there");
@@ -315,7 +315,7 @@ fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
         marks.push("? log contents unknown until the broker restarts");
     }
     if has(&|cell| cell.ends_with('!')) {
-        marks.push("! the batch fails its CRC check");
+        marks.push("! marks a batch that fails its CRC check");
     }
     marks
 }

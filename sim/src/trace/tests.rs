@@ -149,7 +149,7 @@ fn a_long_wait_is_reported_with_its_reason() {
     for (how, what) in [
         ("power_off", "producer-1    waits for a response from broker-0: the remote machine is off"),
         ("pause", "producer-1    waits for a response from broker-0: the remote process is paused"),
-        ("kill", "producer-1    waits for a leader: broker-0 is down, and remains the leader until"),
+        ("kill", "producer-1    waits for a leader: broker-0 is down, but remains the leader until"),
     ] {
         let story = a_leader_is_gone(how);
         assert_eq!(with(&story, what).len(), 1, "{story}");

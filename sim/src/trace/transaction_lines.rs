@@ -39,7 +39,7 @@ pub(super) fn init(request: &InitProducerIdRequest) -> String {
 pub(super) fn add_partitions(request: &AddPartitionsToTxnRequest) -> String {
     let partitions = joined(request.partitions.iter().map(ToString::to_string));
     match request.verify_only {
-        true => format!("{}: verify that {partitions} is in the transaction", request.transactional_id),
+        true => format!("{}: verify that the transaction includes {partitions}", request.transactional_id),
         false => format!("{} with {partitions}", request.transactional_id),
     }
 }
@@ -65,7 +65,7 @@ pub(super) fn commit_offsets(request: &TxnOffsetCommitRequest) -> String {
 pub(super) fn end_response(answer: &EndTxnResponse, era: &Era) -> String {
     match answer.result {
         Ok(None) => "ok".to_owned(),
-        Ok(Some(next)) => format!("ok, continues as {}", producer(next)),
+        Ok(Some(next)) => format!("ok, the producer continues with {}", producer(next)),
         Err(error) => error.name(era).to_owned(),
     }
 }
@@ -74,7 +74,7 @@ pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String
     joined(answer.partitions.iter().map(|(partition, told)| match told {
         Ok(producers) => {
             let open = producers.iter().filter(|producer| producer.transaction.is_some()).count();
-            format!("{partition} {} producers, {open} open transactions", producers.len())
+            format!("{partition} has {} producers, {open} open transactions", producers.len())
         }
         Err(error) => format!("{partition} {}", error.name(era)),
     }))
@@ -122,7 +122,7 @@ pub(super) fn returned(call: TransactionCall, result: Result<(), ClientError>, e
         (_, Err(error)) => return format!("`{}` FAILED: {}", call.name(), thrown(error, era)),
         (TransactionCall::Init, _) => "is ready for transactions",
         (TransactionCall::Begin, _) => "begins a transaction",
-        (TransactionCall::SendOffsets, _) => "has sent its offsets",
+        (TransactionCall::SendOffsets, _) => "has sent its consumer offsets to the transaction",
         (TransactionCall::Commit, _) => "learns that its transaction is COMMITTED",
         (TransactionCall::Abort, _) => "learns that its transaction is ABORTED",
     };
@@ -158,9 +158,9 @@ pub(super) fn note(id: &str, note: &TransactionNote) -> Wording {
         TransactionNote::TakenOver => "a new producer takes over during an open transaction".to_owned(),
         TransactionNote::TimedOut => "its transaction TIMES OUT".to_owned(),
         TransactionNote::Blocked => "BLOCKED by a state transition that stays pending".to_owned(),
-        TransactionNote::Expired => "expires because the id is unused".to_owned(),
-        TransactionNote::Loaded { state, .. } => format!("loaded from the log: {}", state.name()),
-        TransactionNote::Unloaded => "unloaded, the coordinator has moved".to_owned(),
+        TransactionNote::Expired => "expires because no producer has used it for a long time".to_owned(),
+        TransactionNote::Loaded { state, .. } => format!("loaded from the log in state {}", state.name()),
+        TransactionNote::Unloaded => "unloaded because another broker is now its coordinator".to_owned(),
     };
     plain(Zoom::Story, format!("transactional id {id}: {text}"))
 }

@@ -31,7 +31,7 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
         let has_restarted = settled()
             .any(|(node, member)| member.membership.instance().is_some() && nodes.slot(*node).life > 1);
         let more = match has_restarted {
-            true => "; a static member that restarts keeps its old assignment (rule static-rejoin)",
+            true => "; a static member that restarts keeps its old assignment (see the rule `static-rejoin`)",
             false => "",
         };
         let mut seen = BTreeSet::new();

@@ -144,7 +144,7 @@ impl WaitContext<'_> {
                     "topic {} is deleted, and the consumer retries until max.poll.interval.ms expires",
                     gone.topic
                 );
-                wait("its offset commit before it rejoins".to_owned(), None, why)
+                wait("its offset commit to finish before it rejoins the group".to_owned(), None, why)
             }
             Awaited::Coordinator => {
                 let why = self.no_reachable_broker().or_else(|| self.no_coordinator())?;
@@ -152,7 +152,7 @@ impl WaitContext<'_> {
                     Process::Producer(_) => "transactions",
                     _ => "group",
                 };
-                wait(format!("a coordinator of its {of}"), None, why)
+                wait(format!("the coordinator of its {of}"), None, why)
             }
         }
     }
@@ -175,7 +175,7 @@ impl WaitContext<'_> {
             Status::Up if self.is_cut(peer) => NETWORK_CUT,
             Status::Up => {
                 self.network.connections.all().find(is_held)?;
-                "a message between the two nodes is held"
+                "a message between the two nodes is held in the network"
             }
         };
         Some(why.to_owned())
@@ -221,7 +221,7 @@ impl WaitContext<'_> {
         }
         let leader = node(state.leader)?;
         let (name, absence) = (self.nodes.name(leader), self.absence(leader)?);
-        Some(format!("{name} {absence}, and remains the leader until its session expires"))
+        Some(format!("{name} {absence}, but remains the leader until its session expires"))
     }
 
     /// Returns the leader of a partition if it is running but this client cannot reach it.
@@ -241,7 +241,7 @@ impl WaitContext<'_> {
         match is_there {
             false => Some("there is no such topic".to_owned()),
             true => (asks_at > self.nodes.now + LONG).then(|| {
-                "the topic exists now, but is not requested until metadata.max.age.ms expires".to_owned()
+                "the topic exists now, but the client does not request its metadata until metadata.max.age.ms expires".to_owned()
             }),
         }
     }

@@ -15,7 +15,7 @@ type Span = fn(&Bars) -> Micros;
 
 /// The durations that are drawn as bars, with their labels.
 const TIMES: [(&str, Span); 2] = [
-    ("longest without a leader", |bars| bars.leaderless),
+    ("longest time without a leader", |bars| bars.leaderless),
     ("longest wait for a response", |bars| bars.waited),
 ];
 

@@ -151,7 +151,9 @@ impl<'a> ViewModel<'a> {
         let head = Head {
             file: recording.source.name.clone(),
             title: format!("{}, replayed in Trial", recording.source.name),
-            about: vec!["The steps recorded on a real cluster, repeated on a simulated cluster.".to_owned()],
+            about: vec![
+                "A simulated cluster repeats the operations that were recorded on a real cluster.".to_owned(),
+            ],
             era: recording.era.to_string(),
             rules: decided(&played.world.recorder, &[]),
             ..Head::default()

@@ -54,8 +54,8 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
     context.find(&INFO, ghost, *offset, || {
         vec![format!(
-            "{partition}: {producer} got an ack for {name} at offset {offset}, but no high watermark \
-             has passed that offset."
+            "{partition}: {producer} got an ack for {name} at offset {offset}, but no leader's high \
+                 watermark has passed that offset."
         )]
     });
 }

@@ -20,8 +20,9 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::at_least_once as usize,
     name: "at-least-once",
-    claim: "a consumer group does not commit past a record that no member has processed or is processing",
-    broken: "a consumer group skips records, which are never processed",
+    claim: "a consumer group commits an offset past a record only if a member has processed that record or \
+         is processing it",
+    broken: "a consumer group skips records and never processes them",
     also_called: "AtLeastOnce",
     kind: PropertyKind::Promise,
     since: Release::FIRST,

@@ -83,8 +83,8 @@ impl BoundedPollRate {
                      receiving anything."
                 ),
                 format!(
-                    "The consumer's thread is RUNNABLE in KafkaConsumer.poll, which the application has called \
-                         {polls} times in total."
+                    "The consumer's thread is RUNNABLE in KafkaConsumer.poll. The application has \
+                         called `poll` {polls} times in total."
                 ),
             ]
         });

@@ -21,8 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "does not apply to: data losses that the settings allow; a broker that has lost records, from \
-         its restart until the controller contacts it; a replica that a completed reassignment \
+    excused: "does not apply to: data losses that the settings allow; a restarted broker that has lost \
+         records, until the controller contacts that broker; a replica that a completed reassignment \
          removes",
 };
 

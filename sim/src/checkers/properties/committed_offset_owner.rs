@@ -14,7 +14,7 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::committed_offset_owner as usize,
     name: "committed-offset-owner",
-    claim: "a commit is accepted only if the member owns the partition in the current generation of the group",
+    claim: "an offset commit is accepted only if the member owns the partition in the current generation of the group",
     broken: "a consumer commits an offset for a partition that it does not own",
     also_called: "CommittedOffsetOwner",
     kind: PropertyKind::Promise,

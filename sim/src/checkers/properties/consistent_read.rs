@@ -54,6 +54,9 @@ fn report(lost: &Committed, ghost: &CommittedLog, context: &mut Context<'_>) {
     let name = context.ledger.name(ghost.partition, &lost.batch);
     let (partition, offset) = (ghost.partition, lost.batch.base_offset);
     context.find(&INFO, ghost, offset, || {
-        vec![format!("{partition}: a consumer has read {name} at offset {offset}, but the current leader does not have it.")]
+        vec![format!(
+            "{partition}: a consumer has read {name} at offset {offset}, but the current leader does \
+             not have that record."
+        )]
     });
 }

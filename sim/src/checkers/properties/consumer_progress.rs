@@ -16,16 +16,17 @@ use std::collections::BTreeSet;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::consumer_progress as usize,
     name: "consumer-progress",
-    claim: "at the end of the run, every group with members has advanced its committed offset within the \
-         last 30 seconds in each partition where it lags",
+    claim: "at the end of the run, if a group has members and lags in a partition, its committed offset \
+         for that partition has advanced within the last 30 seconds",
     broken: "a consumer group keeps running but makes no progress",
     also_called: "Liveness: consumer groups make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "does not apply to: processing that takes longer than 30 seconds; partitions without a \
-         leader; a group without a coordinator or without a running application; a member that has \
-         processed all records of its partition; a consume-transform-produce application whose output topic is deleted",
+    excused: "does not apply to: processing that takes longer than 30 seconds; partitions without a leader; \
+         a group without a coordinator or without a running application; a member that has processed all \
+         records of its partition; a consume-transform-produce application whose output topic has been \
+         deleted",
 };
 
 /// How long a group may lag in a partition without committing a new offset before `consumer-progress` is violated.

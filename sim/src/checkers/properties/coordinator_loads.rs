@@ -47,7 +47,7 @@ pub(in crate::checkers) fn on_mark(
                      committed offset {offset} of {of}."
             );
             let told = format!(
-                "The commit is in the coordinator's log, at offset {} of {partition}.",
+                "The offset commit is in the coordinator's log, at offset {} of {partition}.",
                 stored.appended_at
             );
             context.find(&INFO, ghost, stored.appended_at, || vec![line, told]);

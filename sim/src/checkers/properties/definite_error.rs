@@ -32,7 +32,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "does not apply to records for which any produce attempt had an unknown outcome",
+    excused: "does not apply to a record if any attempt to produce it had an unknown outcome",
 };
 
 /// The `send()` calls that failed with an error that guarantees that nothing was written, by partition and record name.

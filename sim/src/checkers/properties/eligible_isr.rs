@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-841",
-    excused: "not checked before 3.3, or while there is no controller",
+    excused: "not checked before Kafka 3.3, or while there is no controller",
 };
 
 pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &CommittedLog, context: &mut Context<'_>) {

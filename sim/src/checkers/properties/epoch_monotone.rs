@@ -20,8 +20,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "not checked for deleted records; if a leader epoch has no records, its cache entry may start \
-         at the log end offset or where the next epoch starts",
+    excused: "not checked for deleted records. If a leader epoch has no records, its entry in the leader \
+         epoch cache may start at the log end offset or at the start of the next epoch",
 };
 
 pub(in crate::checkers) fn on_change(
@@ -140,7 +140,7 @@ fn cache(entries: &[EpochEntry], batches: &[BatchInfo]) -> Option<(Offset, Strin
             (
                 batch.base_offset,
                 format!(
-                    "offset {} has epoch {}, but the epoch cache has {says} for it",
+                    "offset {} has epoch {}, but the epoch cache has {says} for that offset",
                     batch.base_offset, batch.epoch
                 ),
             )

@@ -21,15 +21,15 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::exactly_one_result as usize,
     name: "exactly-one-result",
     claim: "a consume-transform-produce application commits at most one output record for each input \
-         record, and never commits an input's offset without its output record",
+         record, and never commits the offset of an input record without committing the output record",
     broken: "an input record has two committed output records, or none",
     also_called: "Exactly-once semantics; Jepsen's `duplicate` and `lost-write` anomalies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
     excused: "does not apply to: data losses in the logs of coordinators; output records that were lost or \
-         deleted, or whose partition has no leader; the missing output of an input record from a deleted \
-         topic",
+         deleted, or whose partition has no leader; a missing output record if the input topic was \
+         deleted",
 };
 
 /// The output records of a consume-transform-produce application that have the same value.

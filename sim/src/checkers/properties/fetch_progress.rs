@@ -14,14 +14,15 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::fetch_progress as usize,
     name: "fetch-progress",
-    claim: "at the end of the run no running consumer has fetched the same readable offset three times without success",
+    claim: "at the end of the run no running consumer has failed three times to fetch the same offset \
+         while that offset is readable",
     broken: "a consumer fetches the same offset forever",
     also_called: "Liveness: fetches make progress",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "does not apply to: a consumer that cannot reach its leader; partitions without a leader, or \
-         without anything to read",
+    excused: "does not apply to: a consumer that cannot reach the partition's leader; partitions without a \
+         leader, or without anything to read",
 };
 
 /// The number of failed fetches of one offset after which a consumer counts as stuck. One or two can result from a
@@ -44,8 +45,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
             if is_stuck(position, stable.unwrap_or(leader.high_watermark), failed_fetches) {
                 let line = format!(
-                    "{} has fetched {partition} at offset {position} {failed_fetches} times without a \
-                         response; the high watermark is {}.",
+                    "{} has sent {failed_fetches} fetches for offset {position} of {partition} \
+                         without getting a response; the high watermark is {}.",
                     slot.name, leader.high_watermark
                 );
                 context.find(&INFO, ghost, position, || vec![line]);

@@ -18,8 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "does not apply to: a group whose members change in the last 15 seconds; a group without a \
-         coordinator; a consume-transform-produce application whose output topic is deleted",
+    excused: "does not apply to: a group whose members change in the last 15 seconds of the run; a group \
+         without a coordinator; a consume-transform-produce application whose output topic is deleted",
 };
 
 /// How long a consumer group must have gone without a rebalance at the end of the run to count as stable.

@@ -14,13 +14,14 @@ use kafka::time::Micros;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::high_watermark_arrives as usize,
     name: "high-watermark-arrives",
-    claim: "at the end of the run the leader and every member of the ISR have a high watermark at the end of the shortest log in the ISR",
-    broken: "the high watermark never reaches records that the whole ISR has",
+    claim: "at the end of the run the high watermark of the leader and of every ISR member has reached the \
+         lowest log end offset in the ISR",
+    broken: "the high watermark never advances past records that every ISR member has",
     also_called: "HwEventuallyAdvances",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "from 3.7 on, not checked for partitions whose ISR is smaller than min.insync.replicas",
+    excused: "in Kafka 3.7 and later, not checked for partitions whose ISR is smaller than min.insync.replicas",
 };
 
 /// The time allowed for followers to learn the high watermark. A follower learns it from its next fetch response, which

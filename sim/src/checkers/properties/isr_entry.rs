@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "isr-entry",
     claim: "a leader adds a follower to the ISR only if the follower has reached the leader's high \
          watermark and the start of the leader's epoch",
-    broken: "a follower joins the ISR without records that may be committed",
+    broken: "a follower joins the ISR although it lacks records that may be committed",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 0, 1),
@@ -38,7 +38,8 @@ pub(in crate::checkers) fn on_change(
         let name = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
         context.find(&INFO, ghost, has, || {
             vec![format!(
-                "{}: {leader} adds {name} to the ISR at log end offset {has}, but offset {needs} is required.",
+                "{}: {leader} adds {name} to the ISR, although that follower's log ends at offset \
+                     {has} and must reach offset {needs}.",
                 ghost.partition
             )]
         });

@@ -101,7 +101,7 @@ fn report(
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
             "{}: {name} still lacks records that {leader} had at {} ms, but stays in the ISR after \
-                 the lag check at {} ms.",
+                 the leader's check for lagging followers at {} ms.",
             ghost.partition,
             since.millis(),
             looked.millis()

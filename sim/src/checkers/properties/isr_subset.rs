@@ -17,7 +17,7 @@ use kafka::ids::BrokerId;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::isr_subset as usize,
     name: "isr-subset",
-    claim: "the controller's ISR contains only assigned replicas, and the leader if there is one",
+    claim: "the controller's ISR contains only assigned replicas, and includes the leader if the partition has one",
     broken: "the ISR contains a broker that is not a replica, or lacks the leader",
     also_called: "IsrSubset, LeaderInIsr",
     kind: PropertyKind::Promise,

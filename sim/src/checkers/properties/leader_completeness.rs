@@ -52,7 +52,10 @@ fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> 
                 }
                 None => "the leader never had the record".to_owned(),
             };
-        let line = format!("{promise}: {name} leads epoch {} without the record; {how}.", seen.leader_epoch);
+        let line = format!(
+            "{promise}: {name} is the leader in epoch {}, but lacks the record; {how}.",
+            seen.leader_epoch
+        );
         context.find(&INFO, ghost, lost.batch.base_offset, || vec![line]);
     }
     gone

@@ -14,7 +14,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "does not apply to replicas that have not rejoined the ISR after a loss that the settings \
+    excused: "does not apply to replicas that have not rejoined the ISR after a data loss that the settings \
          allow (unclean leader election, power loss)",
 };
 

@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 7, 0),
     source: "KIP-966, KAFKA-15583",
-    excused: "not checked before 3.7",
+    excused: "not checked before Kafka 3.7",
 };
 
 #[inline]

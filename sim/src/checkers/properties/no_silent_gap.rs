@@ -36,15 +36,16 @@ pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic w
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::no_silent_gap as usize,
     name: "no-silent-gap",
-    claim: "a consumer receives every committed record from its position on, unless it gets an error or a \
-         position reset",
+    claim: "a consumer receives every committed record at or after its position, unless it gets an error \
+         or a position reset",
     broken: "a consumer skips a record without an error or a reset",
     also_called: "NoSilentGap; Jepsen's `poll-skip` anomaly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-320",
-    excused: "does not apply to: seeks; records below the log start offset; a record that replaces another \
-         of the same leader epoch after at least min.insync.replicas machines lost power",
+    excused: "does not apply to: records skipped by a seek; records below the log start offset; a record \
+         that replaces a lost record with the same leader epoch, after at least min.insync.replicas \
+         machines lost power",
 };
 
 /// The read position of every consumer in every partition.

@@ -18,7 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::one_active_controller as usize,
     name: "one-active-controller",
     claim: "after a controller is elected, no earlier controller changes a partition's leader or leader \
-         epoch, and no broker that knows the new controller accepts a request from an earlier one",
+         epoch, and a broker that knows the new controller accepts no request from an earlier \
+         controller",
     broken: "a deposed controller still changes partition state",
     also_called: "SingleController",
     kind: PropertyKind::Promise,

@@ -25,8 +25,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "not checked for a process that was replaced and does not know it yet, or after a loss of the \
-         coordinator's records that the settings allow",
+    excused: "not checked for a process that was replaced and does not know it yet, or after the coordinator \
+         has lost records in a way that the settings allow",
 };
 
 type Name = Arc<str>;
@@ -85,12 +85,15 @@ impl OneMemberPerInstance {
         let (one, other) = (nodes.name(node), nodes.name(other));
         let line = match one == other {
             true => format!(
-                "{one} is fenced as instance {instance} of group {}, although no newer process has \
-                     joined: the coordinator has an older member id.",
+                "{one} is fenced as static member {instance} of group {}, although no newer process \
+                     has joined: the coordinator has an older member id for that static member.",
                 group.name
             ),
             false => {
-                format!("{one} and {other} are both members of group {} as instance {instance}.", group.name)
+                format!(
+                    "{one} and {other} are both members of group {} with group.instance.id {instance}.",
+                    group.name
+                )
             }
         };
         context.find(&INFO, ghost, Offset(i64::from(node.0)), || vec![line]);

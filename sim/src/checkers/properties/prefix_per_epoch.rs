@@ -14,7 +14,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::prefix_per_epoch as usize,
     name: "prefix-per-epoch",
     claim: "if two replicas have the same leader epoch at the same offset, their logs are equal up to that offset",
-    broken: "two replicas have the same leader epoch at an offset, but their logs differ up to it",
+    broken: "two replicas have the same leader epoch at an offset, but their logs differ at or below that offset",
     also_called: "PrefixPerEpoch; Raft's Log Matching property",
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
@@ -59,7 +59,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
                 context.find(&INFO, ghost, offset, || {
                     vec![format!(
                         "{}: {one} and {two} both have offset {offset} in epoch {epoch}, but their \
-                             logs differ at or just below it.",
+                             logs differ at or just below that offset.",
                         ghost.partition
                     )]
                 });

@@ -11,14 +11,14 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::quorum_superset as usize,
     name: "quorum-superset",
-    claim: "the current leader's maximal ISR contains the controller's ISR, whenever the leader's ISR has \
-         at least min.insync.replicas members",
-    broken: "the controller may elect a replica that the leader does not wait for",
+    claim: "the current leader's maximal ISR (its current and proposed ISR together) contains the \
+         controller's ISR, whenever the leader's ISR has at least min.insync.replicas members",
+    broken: "the controller may elect a replica that the leader does not wait for before it commits records",
     also_called: "ReplicationQuorumSuperset",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
     source: "KIP-497",
-    excused: "not checked before 2.7, where the leader writes the ISR itself and waits for the write",
+    excused: "not checked before Kafka 2.7, where the leader writes the ISR to ZooKeeper itself and waits for the write",
 };
 
 pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
@@ -34,7 +34,8 @@ fn report(problem: Option<(usize, String)>, ghost: &CommittedLog, context: &mut 
         let name = context.nodes.name(node).to_owned();
         context.find(&INFO, ghost, offset, || {
             vec![format!(
-                "{}: the controller may elect {outside}, but leader {name} commits without waiting for it.",
+                "{}: the controller may elect {outside}, but leader {name} commits records without \
+                     waiting for that replica.",
                 ghost.partition
             )]
         });

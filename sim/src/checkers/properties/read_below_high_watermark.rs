@@ -9,7 +9,7 @@ use kafka::ids::NodeId;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::read_below_high_watermark as usize,
     name: "read-below-high-watermark",
-    claim: "a consumer receives only records below the high watermark that the replica had when it responded",
+    claim: "a consumer receives only records that were below the replica's high watermark when the replica responded",
     broken: "a consumer receives a record that is not committed",
     also_called: "ReadBelowHw, ReadCommittedOnly",
     kind: PropertyKind::Promise,

@@ -18,8 +18,8 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::reset_for_cause as usize,
     name: "reset-for-cause",
-    claim: "a consumer's position is reset only if some leader's log lacked that position or the last \
-         batch that the consumer read",
+    claim: "a consumer's position is reset only if some leader's log did not contain that position, or did \
+         not contain the last batch that the consumer read",
     broken: "a consumer's valid position is reset",
     also_called: "",
     kind: PropertyKind::Promise,
@@ -133,8 +133,8 @@ impl ResetForCause {
             let name = context.nodes.name(node).to_owned();
             context.find(&INFO, ghost, from, || {
                 vec![format!(
-                    "{partition}: the position {from} of consumer {name} is reset, although it was \
-                         valid on every leader."
+                    "{partition}: consumer {name} has its position {from} reset, although that \
+                         position was valid on every leader."
                 )]
             });
         }

@@ -16,8 +16,8 @@ use kafka::log::partition_log::BatchInfo;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::restart_keeps as usize,
     name: "restart-keeps",
-    claim: "after a restart a log has every record that it had before, or every flushed record if its \
-         machine lost power",
+    claim: "after a restart a log still has all its records; if the machine lost power, the log still has \
+         all its flushed records",
     broken: "a restart loses records that were safely on disk",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -32,7 +32,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, cont
     let name = context.nodes.name(change.node).to_owned();
     context.find(&INFO, ghost, lost.base_offset, || {
         vec![format!(
-            "{}: {name} had offset {} safely on its disk, but lacks it after the restart.",
+            "{}: {name} had offset {} safely on its disk, but lacks that record after the restart.",
             ghost.partition, lost.base_offset
         )]
     });

@@ -24,10 +24,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "does not apply to: a producer that knows no running broker; a producer that has stopped; \
          records sent with acks=all to a partition whose ISR is smaller than min.insync.replicas, \
-         because up to 2.0 a producer may retry forever; transactional send() calls while a \
-         transaction coordinator cannot write, a partition has no leader, or a partition that \
-         receives transaction markers has too small an ISR; send() calls that wait up to max.block.ms \
-         for the metadata of a deleted topic",
+         because up to Kafka 2.0 a producer may retry forever; transactional send() calls while a \
+         transaction coordinator cannot write, while a partition has no leader, or while the ISR of a \
+         partition that receives transaction markers is too small; send() calls that wait up to \
+         max.block.ms for the metadata of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -68,7 +68,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         }
         let waits = Micros(context.at.0 - send.at.0).millis();
         let line = format!(
-            "the record {} sent to {} by {} is neither acknowledged nor failed after {waits} ms.",
+            "the record {}, sent to {} by {}, has not been acknowledged and has not failed after {waits} ms.",
             send.name(),
             send.partition,
             nodes.name(send.producer)

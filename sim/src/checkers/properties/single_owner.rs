@@ -22,8 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "does not apply to a member that was removed or has missed a generation, and does not know it \
-         yet",
+    excused: "does not apply to a member that does not know yet that it was removed or has missed a generation",
 };
 
 /// Checks that no other member owns any partition of a member that has just received its assignment.

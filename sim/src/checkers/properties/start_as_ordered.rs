@@ -10,7 +10,7 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::start_as_ordered as usize,
     name: "start-as-ordered",
-    claim: "no log start offset exceeds the offset up to which an operator has deleted records",
+    claim: "no log start offset exceeds the offset that an operator has requested with DeleteRecords",
     broken: "a log start offset exceeds the offset that DeleteRecords requested",
     also_called: "",
     kind: PropertyKind::Promise,
@@ -28,7 +28,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, cont
     let name = context.nodes.name(change.node).to_owned();
     context.find(&INFO, ghost, start, || {
         vec![format!(
-            "{}: the log of {name} starts at offset {start}, but only records below {ordered} were to be deleted.",
+            "{}: the log of {name} starts at offset {start}, but the operator only requested the \
+                 deletion of records below offset {ordered}.",
             ghost.partition
         )]
     });

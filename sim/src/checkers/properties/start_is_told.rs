@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::start_is_told as usize,
     name: "start-is-told",
     claim: "a consumer that starts at the earliest offset is positioned at or below some replica's log start offset",
-    broken: "a consumer that requests the earliest offset receives a later one",
+    broken: "a consumer that requests the earliest offset receives an offset above the log start offset",
     also_called: "",
     kind: PropertyKind::Promise,
     since: Release::FIRST,

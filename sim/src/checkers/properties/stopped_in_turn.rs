@@ -13,7 +13,7 @@ use kafka::ids::{LeaderEpoch, NodeId};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::stopped_in_turn as usize,
     name: "stopped-in-turn",
-    claim: "no replica is deleted by a StopReplica request that is older than its current assignment",
+    claim: "no replica is deleted by a StopReplica request that is older than the replica's current assignment",
     broken: "a replica is deleted by a stale StopReplica request",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -36,8 +36,8 @@ pub(in crate::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut C
     let name = context.nodes.name(node).to_owned();
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
-            "{}: {name} is assigned in leader epoch {epoch}, but a StopReplica request of an \
-                 earlier epoch deleted its replica.",
+            "{}: {name} is an assigned replica in leader epoch {epoch}, but a StopReplica request \
+                 of an earlier epoch deleted its replica.",
             ghost.partition
         )]
     });

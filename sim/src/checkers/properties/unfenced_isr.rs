@@ -17,8 +17,8 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::unfenced_isr as usize,
     name: "unfenced-isr",
-    claim: "a broker that the KRaft controller has fenced is in no ISR, unless it is the last member and \
-         the partition has no leader",
+    claim: "a broker that the KRaft controller has fenced is in no ISR, unless the broker is the last \
+         member of that ISR and the partition has no leader",
     broken: "a fenced broker stays in the ISR",
     also_called: "",
     kind: PropertyKind::Mechanism,

@@ -10,15 +10,15 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::weak_isr as usize,
     name: "weak-isr",
-    claim: "a broker that acts as leader has the same records below its high watermark as every running \
+    claim: "below its high watermark, a broker that acts as leader has the same records as every running \
          member of its ISR",
-    broken: "a leader's ISR contains a follower with different records",
+    broken: "a leader's ISR contains a follower whose records differ from the leader's",
     also_called: "WeakIsr",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 1, 0),
     source: "KIP-320",
     excused: "does not apply to: data losses that the settings allow; an ISR member that has lost records, \
-         until it is in the ISR again with every committed record",
+         until that replica is in the ISR again and has every committed record",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {

@@ -25,8 +25,8 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::whole_transaction as usize,
     name: "whole-transaction",
-    claim: "if an application is told that its transaction is committed, all its records and offsets are \
-         committed; no offset of an aborted transaction is committed",
+    claim: "if an application is told that its transaction is committed, all records and offsets of that \
+         transaction are committed; no offset of an aborted transaction is committed",
     broken: "part of a committed transaction is lost",
     also_called: "Atomicity; Jepsen's `lost-write` and torn transaction anomalies",
     kind: PropertyKind::Promise,
@@ -49,8 +49,8 @@ pub(in crate::checkers) fn finish(
         let Fate::Torn(marker) = record.fate else { continue };
         let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
         let line = format!(
-            "{} (offset {} of {}) was reported to its application as committed, but the marker at \
-                 offset {marker} aborted it.",
+            "{} (offset {} of {}) was reported to the application as committed, but the marker at \
+                 offset {marker} aborted the record.",
             record.name, batch.base_offset, record.partition
         );
         context.find(&INFO, ghost, batch.base_offset, || vec![line]);
@@ -100,7 +100,7 @@ fn offsets(history: &History, context: &mut Context<'_>) {
         } else if let Some(stored) = stored.filter(|stored| is_unwanted(&own, *stored)) {
             let line = format!(
                 "group {name}: the committed offset of {partition} is {stored}, but the transaction \
-                     that sent it was never committed."
+                     that sent this offset was never committed."
             );
             context.find(&INFO, offsets_partition, stored, || vec![line]);
         }
