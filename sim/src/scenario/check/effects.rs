@@ -188,7 +188,7 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
     let Some((index, step)) = found else { return Ok(()) };
     let problem =
         Problem::new(format!("the run ends before `{}` can have an effect", Scope::Step.plain(step.verb())));
-    let help = "add a step that advances time after this step: {\"run_for\": \"10s\"}, or {\"run_until\": ...} \
-             with the expected result";
+    let help = "add a later step that advances time: {\"run_for\": \"10s\"}, or {\"run_until\": ...} with the \
+         condition that you expect";
     Err((Path::default().key("steps").index(index), problem.help(help)))
 }

@@ -39,7 +39,8 @@ pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
 pub fn read(text: &str) -> Result<Era, Problem> {
     if text.trim().is_empty() {
         return Err(Problem::new("the release name is empty").help(
-            "expected a release such as `2.8.1`, or a release line such as `2.8`, which means its last patch release",
+            "expected a release such as `2.8.1`, or a release line such as `2.8`, which means the \
+                 last patch release of that line",
         ));
     }
     let era = Era::parse(text).map_err(|unknown| {

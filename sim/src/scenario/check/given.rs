@@ -140,7 +140,7 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
     let problem =
         Problem::new(format!("`--set {name}`: no broker, topic or client in this scenario has this setting"));
     Err(problem.help(format!(
-        "this is a setting of a {}, and the scenario has no node or topic of that kind",
+        "this setting applies to a {}, but the scenario has no node or topic of that kind",
         kinds.join(" or a ")
     )))
 }
@@ -315,10 +315,13 @@ fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) 
     let meant: Vec<usize> =
         (0..names.clients.len()).filter(|index| is_meant(&names.clients[*index])).collect();
     if meant.is_empty() {
-        let problem =
-            Problem::new(format!("`--set {name}`: this name matches no consumer in a consumer group"));
-        return Err(problem
-            .help("this key configures the application of a consumer in a group: consumer-1.threads=1"));
+        let problem = Problem::new(format!(
+            "`--set {name}`: there is no matching consumer that belongs to a consumer group"
+        ));
+        return Err(problem.help(
+            "this setting applies only to the application of a consumer in a group, for example \
+                 consumer-1.threads=1",
+        ));
     }
     for index in meant {
         let changed = names.clients[index].spec.change_application(key, value);

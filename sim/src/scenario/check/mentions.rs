@@ -129,7 +129,7 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         let problem = Problem::new(format!("expected {what}, but `{name}` is not one"));
         let problem = match name {
             "zookeeper" => {
-                problem.help("`zookeeper` represents a whole ensemble: it can be paused or disconnected")
+                problem.help("`zookeeper` represents the whole ZooKeeper ensemble, which can only be paused or disconnected")
             }
             _ => problem,
         };
@@ -148,10 +148,15 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
     let problem = Problem::new(format!("there is no node `{name}`"));
     let problem = match name.starts_with("controller-") && whom != NodeKinds::Brokers {
         true if !controllers.is_empty() => problem.help(format!("the controllers are {}", list(controllers))),
-        true => problem.help("in this cluster a broker is the controller").near_or_list(name, known),
+        true => problem
+            .help("this cluster has no separate controller nodes: one of the brokers is the controller")
+            .near_or_list(name, known),
         false => problem.near_or_list(name, known),
     };
-    Err((path.clone(), problem.help("or use a role: `controller`, `leader of orders-0`")))
+    Err((
+        path.clone(),
+        problem.help("a node can also be given by its role: `controller`, `leader of orders-0`"),
+    ))
 }
 
 /// Checks that some step produces a record with this value.

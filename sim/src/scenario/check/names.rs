@@ -188,14 +188,15 @@ impl Names {
     pub(in crate::scenario) fn value(&mut self, value: &str, path: &Path) -> Result<(), Found> {
         if !record_name::is_name(value) || value.contains('@') {
             let problem = Problem::new(format!(
-                "a record value is used as the record's name: it must have 1 to {} printable characters and no @",
+                "a record's value identifies the record in the output, so the value must have 1 to \
+                     {} printable characters and no @",
                 record_name::LONGEST
             ));
             return Err((path.clone(), problem));
         }
         if Batches::parse(value).is_some() {
             let problem = Problem::new(format!(
-                "`{value}` is reserved: `verdicts` uses this word to count the lost batches of a workload"
+                "`{value}` cannot be a record value: in `verdicts`, this text means a number of lost batches"
             ));
             return Err((path.clone(), problem.help("give the record a different value")));
         }
@@ -220,7 +221,7 @@ impl Names {
             return Err((
                 path,
                 Problem::new(
-                    "`all` cannot be used as a name: `release` uses it to end every `hold`, `delay` and `drop`",
+                    "`all` cannot be used as a name: in a `release` step, `all` means every `hold`, `delay` and `drop`",
                 ),
             ));
         }
@@ -298,8 +299,9 @@ impl Names {
             return Ok(());
         }
         let has = client.spec.settings.get("acks").map_or("the release's default", |Setting(acks)| acks);
-        let problem = Problem::new(format!("{name} has acks={has}, not {}", acks.text()))
-            .help("`acks` is a producer setting; use a different producer, or set it in `cluster.clients`");
+        let problem = Problem::new(format!("{name} has acks={has}, not {}", acks.text())).help(
+            "`acks` is a producer setting; use a different producer, or set `acks` in `cluster.clients`",
+        );
         Err((path.key("acks"), problem))
     }
 }

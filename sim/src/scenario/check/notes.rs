@@ -70,7 +70,10 @@ impl ValidScenario {
             }
         }
         for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
-            notes.push(format!("the file has an expected result for {era}, although `impossible_since` (or `not_since`) excludes that release"));
+            notes.push(format!(
+                "the file has an expected result for {era}, but `impossible_since` (or `not_since`) \
+                 says that the scenario cannot happen in that release"
+            ));
         }
         notes
     }
@@ -127,8 +130,8 @@ impl ValidScenario {
         ];
         let note = |key| {
             format!(
-                "{key} has no effect: the cluster runs with ZooKeeper, and a broker is its controller; \
-                 for a quorum of controllers write \"controller\": \"kraft\" (3.3.1 and later)"
+                "{key} has no effect: the cluster uses ZooKeeper, so one of the brokers is the \
+                     controller. For a KRaft quorum, write \"controller\": \"kraft\" (3.3.1 and later)"
             )
         };
         keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
@@ -143,20 +146,21 @@ impl ValidScenario {
         if cluster.controllers.clone().unwrap_or_default().apart() != self.names.controllers {
             let names = self.names.controllers.join(", ");
             notes.push(format!(
-                "the controllers are {names}, because brokers already have some of the default \
-                     controller ids, which start at 101"
+                "the controllers are named {names}, because some of the default controller ids (101 \
+                     and up) are taken by brokers"
             ));
         }
         if always && let Some(broker) = &cluster.controller_at {
             notes.push(format!(
-                "`controller_at` does not make {broker} the controller: the controllers are separate nodes, \
-                 unless `controllers` is \"combined\""
+                "`controller_at` does not make {broker} the controller: KRaft controllers are \
+                     separate nodes, unless `controllers` is \"combined\""
             ));
         }
         for name in READ_BY_CONTROLLERS {
             let note = |broker| {
                 format!(
-                    "{name} of {broker} has no effect on the KRaft controllers: they read `cluster.settings`"
+                    "{name} of {broker} has no effect on the KRaft controllers, which take their \
+                         settings from `cluster.settings`"
                 )
             };
             notes.extend(self.broker_with(name).map(note));
@@ -184,8 +188,9 @@ impl ValidScenario {
         let broker = brokers.iter().find(|broker| minimum(&broker.name) != default)?;
         features.contains_key(ELR_FEATURE).then(|| {
             format!(
-                "{MIN_ISR}={} of {} has no effect in {era}: with eligible leader replicas the controller writes \
-                 its own value, {default}, as the default of the cluster, which overrides the value of each broker",
+                "{MIN_ISR}={} of {} has no effect in {era}: with eligible leader replicas, the \
+                     controller stores its own value, {default}, as the cluster-wide default. That \
+                     default overrides each broker's static value",
                 minimum(&broker.name),
                 broker.name
             )

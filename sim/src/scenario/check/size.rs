@@ -103,9 +103,11 @@ fn add(sum: &mut u64, more: u64, most: u64, what: &str, path: &Path) -> Result<(
         return Ok(());
     }
     let problem = if *sum == more {
-        Problem::new(format!("{more} {what} exceed the limit of {most}"))
+        Problem::new(format!("the scenario has {more} {what}, which exceeds the limit of {most}"))
     } else {
-        Problem::new(format!("this brings the total to {sum} {what}, which exceeds the limit of {most}"))
+        Problem::new(format!(
+            "with this entry the scenario has {sum} {what}, which exceeds the limit of {most}"
+        ))
     };
     Err((path.clone(), problem))
 }
@@ -165,19 +167,19 @@ mod tests {
             (
                 r#""topics": { "t": { "partitions": 15000 }, "u": { "partitions": 5001 } }"#.to_owned(),
                 wait.to_owned(),
-                "this brings the total to 20001 partitions, which exceeds the limit of 20000",
+                "with this entry the scenario has 20001 partitions, which exceeds the limit of 20000",
             ),
             (
                 format!(
                     r#""settings": {{ "offsets.topic.num.partitions": 50000000 }}, "topics": {{ "t": {{}} }}, "clients": {{ {group} }}"#
                 ),
                 wait.to_owned(),
-                "50000000 partitions exceed the limit of 20000",
+                "the scenario has 50000000 partitions, which exceeds the limit of 20000",
             ),
             (
                 r#""topics": { "t": {} }"#.to_owned(),
                 [r#"{ "produce": { "to": "t-0", "count": 1000000, "size": 10 } }"#; 6].join(", "),
-                "this brings the total to 6000000 produced records, which exceeds the limit of 5000000",
+                "with this entry the scenario has 6000000 produced records, which exceeds the limit of 5000000",
             ),
         ] {
             assert_eq!(refused(&cluster, &steps), wanted);

@@ -21,16 +21,17 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
         let path = path.index(index);
         if in_trigger && step.kind() == Kind::Time {
             let problem = Problem::new(
-                "`run_for` and `run_until` are not allowed in `when`: a trigger's steps all run at one instant",
+                "`run_for` and `run_until` are not allowed in `when`: all steps in its `do` list \
+                     run at the same instant",
             );
-            return Err((path, problem.help("advance time in the steps after the `when`")));
+            return Err((path, problem.help("put the steps that advance time after the `when` step")));
         }
         if in_trigger && matches!(step, Step::Ask(_) | Step::Answer(_)) {
             let problem = Problem::new("`ask` and `answer` are not allowed in `when`");
             return Err((
                 path,
                 problem.help(
-                    "the condition of a `when` may never hold, which would leave the question unanswered",
+                    "the condition of a `when` step may never hold, and the `ask` step would then have no answer",
                 ),
             ));
         }

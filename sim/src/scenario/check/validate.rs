@@ -242,7 +242,8 @@ fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(
         release(nodes[0]),
         release(other)
     );
-    let help = "Trial needs byte-identical replicas: run all brokers on releases before 0.11, or all on 0.11 or later";
+    let help = "Trial requires replicas to be byte-identical: run either all brokers on releases before 0.11, \
+         or all on 0.11 or later";
     Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)))
 }
 
@@ -269,7 +270,8 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
     }
     for (index, name) in scenario.sees.iter().enumerate() {
         if !note_names().any(|note| note == name) {
-            let problem = Problem::new(format!("there is no note `{name}`"));
+            let problem =
+                Problem::new(format!("`{name}` is not the name of a note (an event that a run can report)"));
             let problem = problem.near_or_list(name, note_names());
             return Err((root.key("sees").index(index), problem));
         }
@@ -280,8 +282,9 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
     for (name, key, path) in told.chain(traced) {
         let era = eras::read(name).map_err(|problem| (path.clone(), problem))?;
         if !known.iter().any(|known| known.release == era.release) {
-            let problem =
-                Problem::new(format!("{key} names release {era}, which has no verdict (expected result)"));
+            let problem = Problem::new(format!(
+                "{key} refers to release {era}, but `verdicts` has no expected result for that release"
+            ));
             return Err((path, problem.near_or_list(name, scenario.verdicts.names())));
         }
     }
@@ -312,11 +315,15 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
             match batches {
                 None => produced(names, value, &path)?,
                 Some(_) if !names.sends_nameless => {
-                    let problem =
-                        Problem::new(format!("`{value}` counts unnamed batches, but no step sends any"));
+                    let problem = Problem::new(format!(
+                        "`{value}` counts lost batches of generated records, but no step sends \
+                             generated records"
+                    ));
                     return Err((
                         path,
-                        problem.help("unnamed batches come from `workload`, and from `produce` with `count`"),
+                        problem.help(
+                            "`workload` steps, and `produce` steps with `count`, send generated records",
+                        ),
                     ));
                 }
                 Some(_) => {}
@@ -432,7 +439,7 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
                     "all partitions of a new topic must have the same number of replicas",
                 )
                 .help(format!(
-                    "the replica count of partition 0 is {}, but that of this partition is {}",
+                    "partition 0 has a replica count of {}, but this partition has a replica count of {}",
                     assignment[0].len(),
                     replicas.len()
                 ));
@@ -444,11 +451,13 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
     let with_defaults = names.with_defaults(spec);
     // An invalid partition count or replication factor may be a default from `cluster.settings`, and not a value in the
     // topic's own entry. The error then says so.
-    let explained = |problem: Problem, is_own: bool, setting: &str| match is_own {
+    let explained = |problem: Problem, is_own: bool, setting: &str| {
+        match is_own {
         true => problem,
         false => problem.help(format!(
-            "the topic does not set this number, so it uses `{setting}` from `cluster.settings`"
+            "the topic's entry does not set this number, so the value comes from `{setting}` in `cluster.settings`"
         )),
+    }
     };
     let partitions = with_defaults.partition_count();
     if !(1..=MOST_PARTITIONS).contains(&partitions) {

@@ -160,7 +160,9 @@ pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
         }
         let problem = Problem::new(format!("`{text}` is not a level of {feature}"));
         match feature == MetadataVersion::FEATURE_NAME {
-            true => problem.help("expected a release line or a level: `3.7`, `3.7-IV4`, or its number"),
+            true => {
+                problem.help("expected a release line (`3.7`), a level name (`3.7-IV4`), or a level number")
+            }
             false => problem.help("expected a number; 0 disables the feature"),
         }
     })
@@ -181,7 +183,8 @@ fn with_zookeeper(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), F
         if !own.has_zookeeper() {
             let what = format!("{} runs {own}, which does not support ZooKeeper", broker.name);
             let help = format!(
-                "the cluster uses ZooKeeper in release {era}, unless `controller` is `kraft` (3.3.1 and later)"
+                "the cluster uses ZooKeeper in release {era}; to use KRaft (3.3.1 and later), set \
+                     `controller` to `kraft`"
             );
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
@@ -201,7 +204,8 @@ fn clients(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
             let (client, broker) = (&client.name, &broker.name);
             let what =
                 format!("{client} runs {own}, which is not compatible with {broker}, which runs {peer}");
-            let help = "4.0 and later have no version of Produce and Fetch in common with 0.10.2 (KIP-896)";
+            let help =
+                "Kafka 4.0 and later share no version of the Produce and Fetch APIs with 0.10.2 (KIP-896)";
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
     }

@@ -131,7 +131,7 @@ fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
 impl Claim<QuorumIs> for claim::Quorum {
     fn check(is: &QuorumIs, names: &Names, path: &Path) -> Result<(), Found> {
         if is.leader.is_none() && is.epoch.is_none() && is.voters.is_none() {
-            let problem = Problem::new("the `quorum` condition is empty")
+            let problem = Problem::new("the `quorum` condition has no fields to check")
                 .help("expected `leader`, `epoch` or `voters`");
             return Err((path.clone(), problem));
         }

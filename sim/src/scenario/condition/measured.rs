@@ -99,7 +99,7 @@ impl Claim<MetricIs> for claim::Metric {
             return Err((path.key("name"), problem.near_or_list(&is.name, known.iter().copied())));
         }
         if is.at_least.is_none() && is.at_most.is_none() {
-            let problem = Problem::new("the `metric` condition has no bound");
+            let problem = Problem::new("the `metric` condition has no lower or upper bound");
             return Err((path.clone(), problem.help("expected `at_least`, `at_most`, or both")));
         }
         Ok(())
@@ -139,6 +139,6 @@ impl Claim<Span> for claim::Quiet {
     }
 
     fn say(span: &Span, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "nothing changes for {span}")
+        write!(f, "nothing changes in the cluster for {span}")
     }
 }

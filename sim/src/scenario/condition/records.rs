@@ -40,7 +40,9 @@ impl<'de> de::Deserialize<'de> for Reading {
         impl<'de> Visitor<'de> for ShortOrFull {
             type Value = Reading;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a record's value, a list of them, or {\"value\": ..., \"by\": a consumer}")
+                f.write_str(
+                    "a record's value, a list of record values, or {\"value\": ..., \"by\": a consumer}",
+                )
             }
             fn visit_str<E: Error>(self, value: &str) -> Result<Reading, E> {
                 Ok(Reading { values: Many(vec![value.to_owned()]), by: None })

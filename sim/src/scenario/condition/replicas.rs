@@ -112,7 +112,7 @@ impl Claim<ReplicaIs> for claim::Replica {
                 line.split_once(' ').map(|(epoch, start)| (epoch.parse::<i32>(), start.parse::<i64>()));
             if !matches!(numbers, Some((Ok(_), Ok(_)))) {
                 let problem = Problem::new(format!("`{line}` is not a valid leader epoch cache entry"));
-                let problem = problem.help("expected epoch and start offset: \"0 0\"");
+                let problem = problem.help("expected a leader epoch and its start offset, as in \"0 0\"");
                 return Err((path.key("epochs").index(index), problem));
             }
         }
@@ -225,8 +225,9 @@ impl Claim<ReplicaIs> for claim::Replica {
 fn log_cell(names: &Names, cell: &str, path: &Path) -> Result<(), Found> {
     let (name, epoch) = cell.rsplit_once('@').map_or((cell, None), |(name, epoch)| (name, Some(epoch)));
     if epoch.is_some_and(|epoch| epoch.parse::<i32>().is_err()) {
-        let problem =
-            Problem::new(format!("`{cell}` is not a valid log entry; expected value and epoch: \"m1@0\""));
+        let problem = Problem::new(format!(
+            "`{cell}` is not a valid log entry; expected a record value and a leader epoch, as in \"m1@0\""
+        ));
         return Err((path.clone(), problem));
     }
     value(names, name, path)

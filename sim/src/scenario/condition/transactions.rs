@@ -127,7 +127,9 @@ impl Claim<ToldIs> for claim::Told {
         if known.contains(error) {
             return Ok(());
         }
-        let problem = Problem::new(format!("no transactional producer call throws `{error}`"));
+        let problem = Problem::new(format!(
+            "`{error}` is not an exception that a transactional producer call can throw"
+        ));
         Err((path.key("error"), problem.near_or_list(error, known.iter().map(String::as_str))))
     }
 

@@ -166,7 +166,7 @@ impl<'de> de::Deserialize<'de> for Controllers {
         impl<'de> Visitor<'de> for Forms {
             type Value = Controllers;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number of controllers, a list of names, or `combined`")
+                f.write_str("a number of controllers, a list of controller names, or `combined`")
             }
             fn visit_u64<E: Error>(self, count: u64) -> Result<Controllers, E> {
                 Controllers::checked(Controllers::numbered(count.min(MOST_CONTROLLERS + 1)).apart().to_vec())
@@ -257,7 +257,9 @@ impl<'de> de::Deserialize<'de> for Brokers {
         impl<'de> Visitor<'de> for Forms {
             type Value = Brokers;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number of brokers, a list of names, or an object of names and settings")
+                f.write_str(
+                    "a number of brokers, a list of broker names, or a map from broker name to settings",
+                )
             }
             fn visit_u64<E: Error>(self, count: u64) -> Result<Brokers, E> {
                 if count > MOST_BROKERS {
@@ -363,7 +365,10 @@ impl<'de> de::Deserialize<'de> for TopicSpec {
         impl<'de> Visitor<'de> for Spec {
             type Value = TopicSpec;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a topic: `assignment`, or `partitions` and `replication-factor`, and settings")
+                f.write_str(
+                    "a topic object with either `assignment`, or `partitions` and `replication-factor`, \
+                     plus any topic settings",
+                )
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<TopicSpec, A::Error> {
                 TopicSpec::read(&mut map, |_, _| Ok(false))
@@ -481,9 +486,9 @@ impl<'de> de::Deserialize<'de> for ClientSpec {
             type Value = ClientSpec;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "the settings of a client; a consumer may also have `assign` and `from`, or \
-                     `subscribe`, `assignor`, `processing`, `commits`, `threads`, `pauses` and \
-                     `once_per_key`",
+                    "the settings of a client. A consumer may also have `assign` and `from`. A \
+                         consumer in a group may instead have `subscribe`, `assignor`, `processing`, \
+                         `commits`, `threads`, `pauses` and `once_per_key`",
                 )
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ClientSpec, A::Error> {

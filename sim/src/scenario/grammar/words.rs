@@ -171,7 +171,7 @@ pub struct Jump {
 
 from_text!(Jump, "a positive or negative duration such as \"-500ms\" or \"2m\"", {
     "type": "string",
-    "description": "How far a wall clock jumps, in whole milliseconds: -500ms, 2m.",
+    "description": "The size of a jump of the wall clock, in whole milliseconds. Examples: -500ms, 2m.",
     "pattern": format!("^-?{SPAN_PATTERN}$")
 });
 
@@ -231,7 +231,7 @@ pub struct Destination(pub TopicPartition);
 
 from_text!(Destination, "a partition such as \"orders-0\", or a topic", {
     "type": "string",
-    "description": "A partition (orders-0), or a topic (orders) in which the producer chooses the partition.",
+    "description": "A partition (orders-0), or a topic (orders). With a topic, the producer chooses the partition.",
     "pattern": "^.+$"
 });
 

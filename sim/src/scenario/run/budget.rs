@@ -69,7 +69,7 @@ impl Runner<'_> {
             return Ok(());
         };
         let instead = vec![format!(
-            "the run had {} events in {} ms of virtual time",
+            "the run processed {} events in {} ms of virtual time",
             self.world.events(),
             self.world.now().millis()
         )];

@@ -8,7 +8,8 @@ use kafka::era::Era;
 
 /// The text that tells the user why a scenario step without effect is only a warning and does not fail the run. For
 /// such a step, this text is the last line of [`Unmet::instead`].
-pub(in crate::scenario) const ONLY_A_WARNING: &str = "the scenario still produces its expected violation";
+pub(in crate::scenario) const ONLY_A_WARNING: &str =
+    "the run still has the violation or data loss that the scenario expects";
 
 /// A run reports steps that had no effect, and required events that did not occur. This function removes those reports
 /// from `result` if runs in the scenario's other Kafka releases show that the scenario file is not at fault.

@@ -251,10 +251,12 @@ impl Runner<'_> {
         match &open.needs {
             Needs::Gone(node) => Some(format!("{} stopped before it could execute the step", name(node))),
             Needs::Process(node) | Needs::Machine(node) | Needs::Disk(node, _) if open.since.is_none() => {
-                Some(format!("{} did not run after the step", name(node)))
+                Some(format!("{} was not running at any time after the step", name(node)))
             }
             Needs::Time | Needs::Standstill(_) | Needs::Process(_) | Needs::Machine(_) => None,
-            Needs::Disk(node, _) => Some(format!("{} never hit the disk fault", name(node))),
+            Needs::Disk(node, _) => {
+                Some(format!("no disk operation of {} was affected by the disk fault", name(node)))
+            }
             Needs::Message(rule) => {
                 (network.rules.taken(*rule) == 0).then(|| "no message matched the step's filter".to_owned())
             }
@@ -262,8 +264,10 @@ impl Runner<'_> {
                 .links
                 .is_silent(*watch)
                 .then(|| "no message was sent on the affected network links".to_owned()),
-            Needs::Work(_) => Some("no application processed a record after the step".to_owned()),
-            Needs::Input(_) => Some("no instance of the application received a record".to_owned()),
+            Needs::Work(_) => {
+                Some("none of the step's consumers processed a record after the step".to_owned())
+            }
+            Needs::Input(_) => Some("no consumer of the `transform` step received a record".to_owned()),
         }
     }
 
@@ -307,9 +311,10 @@ impl Runner<'_> {
             .collect();
         if self.regardless || self.ready.is_changed {
             for unmet in &missed {
-                self.world
-                    .recorder
-                    .say(Voice::Says, &format!("Not as the scenario describes: {}.", unmet.what));
+                self.world.recorder.say(
+                    Voice::Says,
+                    &format!("An expectation of the scenario was not met: {}.", unmet.what),
+                );
             }
             self.missed.append(&mut missed);
         }
@@ -327,14 +332,19 @@ impl Runner<'_> {
         let why = match (due, when.within) {
             (Some(_), _) => {
                 let after = when.after.unwrap_or(Span(kafka::time::Micros::ZERO));
-                format!("the run ended less than {after} after the condition held: {condition}")
+                format!(
+                    "the condition held, but the run ended before the delay of {after} had passed: {condition}"
+                )
             }
             (None, Some(within)) if self.world.now() < trigger.until => {
-                format!("the run ended before {within} had passed, and the condition never held: {condition}")
+                format!(
+                    "the run ended before the timeout of {within} had passed, and the condition never \
+                     held: {condition}"
+                )
             }
             (None, Some(within)) => {
                 let text = format!(
-                    "The trigger did not fire, because its condition did not hold within {within}: {condition}."
+                    "The `when` step did not fire, because its condition did not hold within {within}: {condition}."
                 );
                 self.world.recorder.say(Voice::Says, &text);
                 return None;

@@ -91,7 +91,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 SECOND,
             ],
-            "3 `produce` had no effect: producer-1 did not run after the step",
+            "3 `produce` had no effect: producer-1 was not running at any time after the step",
         ),
         // Test cases in which a `when` step has no effect.
         (
@@ -103,7 +103,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "when": { "alive": "broker-1", "after": "5s", "do": [{ "kill": "broker-2" }] } }"#,
                 SECOND,
             ],
-            "2 `when` had no effect: the run ended less than 5s after the condition held: broker-1 is up",
+            "2 `when` had no effect: the condition held, but the run ended before the delay of 5s had passed: broker-1 is up",
         ),
         (
             vec![r#"{ "when": { "alive": "broker-1", "do": [{ "delete_znode": "/nowhere" }] } }"#, SECOND],
@@ -143,7 +143,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "slow_link": { "from": "broker-0", "to": "broker-1", "latency": "1ms" } }"#, SECOND],
-            "2 `slow_link` had no effect: the network link already has these parameters",
+            "2 `slow_link` had no effect: the network link already has the latency, jitter and bandwidth that this step sets",
         ),
         (
             vec![r#"{ "sync_clock": "broker-1" }"#, SECOND],
@@ -180,7 +180,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "disk": { "at": "broker-0", "fault": { "unreadable": "orders-0/00000000000000000000.log" } } }"#,
                 SECOND,
             ],
-            "2 `disk` had no effect: broker-0 never hit the disk fault",
+            "2 `disk` had no effect: no disk operation of broker-0 was affected by the disk fault",
         ),
         (
             vec![r#"{ "pause": "broker-0" }"#, r#"{ "resume": "broker-0" }"#, SECOND],
@@ -229,7 +229,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "process": { "by": "consumer-1", "each": "5ms" } }"#, SECOND],
-            "2 `process` had no effect: no application processed a record after the step",
+            "2 `process` had no effect: none of the step's consumers processed a record after the step",
         ),
         (
             vec![r#"{ "seek": { "by": "consumer-1", "of": "orders-0", "to": "latest" } }"#, SECOND],

@@ -125,8 +125,8 @@ impl Setup {
             if era.rules.offsets_topic.replication_factor(names.brokers.len(), wanted).is_none() {
                 if is_given(setting) {
                     setup.notes.push(format!(
-                        "{setting}={wanted} is more than the number of brokers, {brokers}: as in Kafka, {} cannot \
-                         be created, and clients find no coordinator",
+                        "{setting}={wanted} is more than the number of brokers, {brokers}. As in \
+                             Kafka, the topic {} cannot be created, so clients find no coordinator",
                         topic.name
                     ));
                     continue;
@@ -141,8 +141,8 @@ impl Setup {
 
 fn lowered(setting: &str, default: i64, brokers: i16) -> String {
     format!(
-        "{setting} is lowered from its default, {default}, to the number of brokers, {brokers}; \
-         Kafka does not lower it: set it explicitly to get Kafka's behaviour"
+        "{setting} is lowered by Trial from its default, {default}, to the number of brokers, {brokers}. \
+             Kafka does not do this: give the setting explicitly to get Kafka's behaviour"
     )
 }
 
@@ -166,7 +166,9 @@ pub(in crate::scenario) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String
                 "the brokers have different {prefix}* settings: {topic} is created with the settings of {name}"
             ));
         } else if let (Some((name, _)), Some(_)) = (first.first(), scenario.cluster.topics.get(topic)) {
-            notes.push(format!("{name} has no effect on {topic}, which is created as `cluster.topics` says"));
+            notes.push(format!(
+                "{name} has no effect on {topic}, because that topic is defined in `cluster.topics`"
+            ));
         }
     }
     notes

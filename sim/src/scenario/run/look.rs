@@ -140,7 +140,7 @@ impl<'a> Look<'a> {
                     running.filter_map(|broker| nodes.broker_node(*broker)).filter(|node| self.runs(*node));
                 running.nth(*index).ok_or_else(|| {
                     let which = if *index == 0 { "no follower" } else { "no other follower" };
-                    Problem::new(format!("{which} of {of} runs at this moment"))
+                    Problem::new(format!("{which} of {of} is running at this moment"))
                         .help(self.describe_down_replicas(*of))
                 })
             }
@@ -153,10 +153,10 @@ impl<'a> Look<'a> {
         let down = self.assigned(of).iter().filter_map(|broker| nodes.broker_node(*broker));
         let down: Vec<&str> = down.filter(|node| !self.runs(*node)).map(|node| nodes.name(node)).collect();
         let leader = self.leader(of).map_or("the partition has no leader".to_owned(), |leader| {
-            format!("{} is its leader", self.name(leader))
+            format!("the partition's leader is {}", self.name(leader))
         });
         match &down[..] {
-            [] => format!("the partition has no more replicas; {leader}"),
+            [] => format!("the partition has no further replica that could have this role; {leader}"),
             [one] => format!("the partition's replica on {one} is down; {leader}"),
             many => format!("the partition's replicas on {} are down; {leader}", many.join(", ")),
         }
@@ -227,7 +227,10 @@ impl<'a> Look<'a> {
             .map(|follower| format!("{} at {}", self.name(follower.broker), follower.log_end))
             .collect();
         let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-        format!("follower offsets of {partition} known to {}: {known}", self.0.nodes.name(node))
+        format!(
+            "log end offsets of the followers of {partition}, as known to {}: {known}",
+            self.0.nodes.name(node)
+        )
     }
 
     /// Returns each record of a replica as its value and its leader epoch, such as `m1@0`. The epoch is omitted if the

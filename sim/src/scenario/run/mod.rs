@@ -427,7 +427,9 @@ impl<'a> Runner<'a> {
             return Err(Stop::Unmet(unmet));
         }
         if self.regardless {
-            self.world.recorder.say(Voice::Says, &format!("Not as the scenario describes: {}.", unmet.what));
+            self.world
+                .recorder
+                .say(Voice::Says, &format!("An expectation of the scenario was not met: {}.", unmet.what));
             self.missed.push(unmet);
         }
         self.unmet.insert(path.to_string());

@@ -60,8 +60,10 @@ impl Watch<'_> {
 
     /// Describes why the `quiet` condition (nothing changes in the cluster) does not hold.
     pub(in crate::scenario) fn unrest_in_words(&self) -> Vec<String> {
-        let last =
-            format!("the cluster last changed, or the wait started, at {} ms", self.quiet_since.millis());
+        let last = format!(
+            "the quiet period started at {} ms (the later of the last cluster change and the start of the wait)",
+            self.quiet_since.millis()
+        );
         std::iter::once(last).chain(self.due()).collect()
     }
 
@@ -131,7 +133,10 @@ impl Watch<'_> {
                     return Some(format!("group {} is rebalancing", group.name));
                 }
                 let gone = group.members.iter().find(|member| !lives(&member.id))?;
-                Some(format!("{} is gone, but is still a member of group {}", gone.client, group.name))
+                Some(format!(
+                    "{} is down, paused or has lost its member id, but is still a member of group {}",
+                    gone.client, group.name
+                ))
             })
         })
     }

@@ -116,7 +116,7 @@ impl Aborted {
     /// Returns the error with the virtual time, Kafka release and seed of the run added.
     fn in_full(&self) -> Problem {
         let Aborted { problem, era, seed, world } = self;
-        problem.clone().help(format!("at {} ms in era {era}, seed {seed}", world.now().millis()))
+        problem.clone().help(format!("at {} ms in Kafka {era}, seed {seed}", world.now().millis()))
     }
 }
 

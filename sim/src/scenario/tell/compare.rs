@@ -14,7 +14,7 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
         verdicts(expected, result, &mut lines);
     }
     for fact in &result.unseen {
-        lines.push(format!("`expect_notes` (or `sees`) lists {fact}, which did not occur"));
+        lines.push(format!("the event {fact} is listed in `expect_notes` (or `sees`), but did not occur"));
     }
     lines
 }
@@ -81,7 +81,7 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     if expected.by != is.by && same_losses(expected, is) {
         let name = |by: Option<DeclaredLoss>| by.map_or("nothing", |by| by.name());
         lines.push(format!(
-            "  the loss was expected to be allowed by {}, but is allowed by {}",
+            "  the expected cause of the loss (`by`) is {}, but the actual cause is {}",
             name(expected.by),
             name(is.by)
         ));
@@ -92,7 +92,7 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     let is = &result.verdict;
     let named = |entry: &&String| Batches::parse(entry).is_none();
     for record in expected.loses.iter().filter(named).filter(|record| !is.loses.contains(record)) {
-        lines.push(format!("  {record} was expected to be lost, but is not"));
+        lines.push(format!("  {record} was expected to be lost, but was not lost"));
     }
     // Records with generated values are not listed individually. They are counted for each setting under which Kafka
     // allows their loss.
@@ -104,7 +104,8 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
                 None => nameless.push((declared, record.sends)),
             }
         } else if !expected.loses.iter().any(|name| **name == *record.name) {
-            let by = declared.map_or(String::new(), |declared| format!(", as {declared} allows"));
+            let by =
+                declared.map_or(String::new(), |declared| format!(", which Kafka allows with {declared}"));
             lines.push(format!("  {} is lost{by}", record.name));
         }
     }
@@ -113,7 +114,7 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
         return;
     }
     for (declared, count) in &nameless {
-        let by = declared.map_or(String::new(), |declared| format!(", as {declared} allows"));
+        let by = declared.map_or(String::new(), |declared| format!(", which Kafka allows with {declared}"));
         let lost = if *count == 1 { "is lost" } else { "are lost" };
         lines.push(format!("  {} of generated records {lost}{by}", Batches::entry(*count)));
     }

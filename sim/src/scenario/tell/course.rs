@@ -114,7 +114,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "truncation",
-        about: "where a follower truncates its log before it follows a new leader",
+        about: "the offset to which a follower truncates its log before it follows a new leader",
         order: &[
             "high-watermark",
             "high-watermark-two-brokers",
@@ -157,7 +157,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "election",
-        about: "which replicas may become the leader, and what an unclean election loses",
+        about: "which replicas may become the leader, and which records an unclean election loses",
         order: &[
             "isr-of-one",
             "unclean",
@@ -319,7 +319,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "patterns",
-        about: "what applications build on top of Kafka, and what they must do themselves",
+        about: "patterns that applications build on Kafka, and what the applications must handle themselves",
         order: &["write-ahead-table", "retry-and-dead-letter", "delay-queue"],
     },
 ];
@@ -363,7 +363,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     ),
     ("Should we allow unclean leader election?", &["election/unclean", "election/unclean-diverges"]),
     (
-        "What does a rolling restart cost?",
+        "How does a rolling restart affect clients?",
         &["failover/controlled-shutdown", "failover/preferred-leader", "groups/static-membership"],
     ),
     (
@@ -385,7 +385,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
         &["groups/idle-member", "groups/static-restart-orphans-partition", "consumer/slow-link"],
     ),
     (
-        "What does exactly once mean, and for whom?",
+        "What does exactly-once guarantee, and to which clients?",
         &[
             "transactions/commit-and-abort",
             "transactions/fenced-by-transactional-id",

@@ -90,10 +90,12 @@ impl Deciding {
         match self.known {
             Known::Steady => format!("{era} ends differently because of {}", self.in_words(of)),
             Known::Chance => {
-                format!("{era} ends differently by chance: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`")
+                format!(
+                    "{era} has a different result only by chance: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`"
+                )
             }
             Known::Open => {
-                format!("{era} has a different expected result: `trial eras {file}` finds out why")
+                format!("{era} has a different expected result: run `trial eras {file}` to see why")
             }
         }
     }
@@ -107,7 +109,8 @@ impl Deciding {
                 "the result depends on the seed, not on the release: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
             ),
             _ if self.rules.is_empty() => {
-                "release-dependent rules do not explain the different result; messages or settings also changed."
+                "no release-dependent rule explains the different result; the releases also differ \
+                     in messages or settings."
                     .to_owned()
             }
             _ => format!("{} makes the difference.", self.in_words(str::to_owned)),

@@ -21,10 +21,11 @@ const STEPS: &str = "Steps: each step has one verb, as in { \"kill\": \"broker-1
      moment: `controller`, `leader of orders-0`, `follower of orders-0`, `other follower of orders-0`. A \
      duration is `500ms`, `10s` or `2m`. `\"allow_no_effect\": true` (older name: `may_miss`) next to a \
      verb allows the step to have no effect.";
-const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` checks them, and `when` reacts to them. An \
-     omitted field matches any value.";
-const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides one without editing \
-     the file. A file may also name other Kafka settings, but they have no effect on the simulation.";
+const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` checks them, and `when` reacts to them. A field \
+     that is omitted from a condition matches any value.";
+const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides a setting without \
+     editing the file. Kafka settings that are not listed here are accepted, but have no effect on the \
+     simulation.";
 
 /// Keys that a step can have next to its condition, such as `within`, but that have no description in the JSON Schema.
 /// Each entry has the step's verb, the key and a description.
@@ -38,14 +39,18 @@ const CONDITION_OPTIONS: [(&str, &str, &str); 4] = [
     (
         "when",
         "within",
-        "The maximum time to wait for the condition. After that, the steps in `do` no longer run.",
+        "The maximum time to wait for the condition. If the condition does not hold by then, the \
+             steps in `do` never run.",
     ),
     ("when", "after", "How long to delay the steps in `do` once the condition holds."),
 ];
 
 /// Descriptions of keys that have none in the schema.
 const UNDESCRIBED_KEYS: [(&str, &str); 2] = [
-    ("partitions", "The number of partitions, assigned as Kafka assigns them. Default: `num.partitions`."),
+    (
+        "partitions",
+        "The number of partitions. Their replicas are placed as Kafka places them. Default: `num.partitions`.",
+    ),
     (
         "replication-factor",
         "The number of replicas of each partition. Default: `default.replication.factor`.",
@@ -58,24 +63,32 @@ const OF_TOPICS: [(&str, &str); 3] = [
     ("replication-factor", "1"),
     (
         "assignment",
-        "chosen as Kafka does; or a list of broker ids for each partition, preferred leader first: [[0, 1, 2]]",
+        "default: replicas are placed as Kafka places them. Or give a list of broker ids for each \
+             partition, preferred leader first: [[0, 1, 2]]",
     ),
 ];
 
 /// The keys that describe a consumer's application, with their defaults.
 const OF_APPLICATIONS: [(&str, &str); 9] = [
-    ("assign", "none. Lists the partitions that a consumer without a group reads from the start of the run"),
-    ("from", "as auto.offset.reset says. Other values: earliest, latest, an offset"),
-    ("subscribe", "none. Lists the topics that a consumer with a group.id subscribes to"),
-    ("assignor", "as partition.assignment.strategy says. Can be set to a custom assignor"),
-    ("processing", "0. Sets the time that the application takes to process each record"),
+    (
+        "assign",
+        "default: none. Lists the partitions that a consumer without a group reads from the start of the run",
+    ),
+    (
+        "from",
+        "where to start reading. Default: auto.offset.reset applies. Other values: earliest, latest, an offset",
+    ),
+    ("subscribe", "default: none. Lists the topics that a consumer with a group.id subscribes to"),
+    ("assignor", "default: partition.assignment.strategy applies. Can be set to a custom assignor"),
+    ("processing", "default: 0. Sets the time that the application takes to process each record"),
     (
         "commits",
-        "never (enable.auto.commit applies). Other values: before-work, after-work, after-work-async",
+        "when the application commits offsets. Default: never (enable.auto.commit applies). Other \
+             values: before-work, after-work, after-work-async",
     ),
-    ("threads", "0: the polling thread processes the records"),
-    ("pauses", "false: partitions are not paused while worker threads process their records"),
-    ("once_per_key", "false: the application does not deduplicate records by key"),
+    ("threads", "the number of worker threads. Default: 0 (the polling thread processes the records)"),
+    ("pauses", "default: false (partitions are not paused while worker threads process their records)"),
+    ("once_per_key", "default: false (the application does not deduplicate records by key)"),
 ];
 
 /// One entry of the reference: a name, its description, its keys and an example.
@@ -152,11 +165,11 @@ pub fn settings(wanted: &str) -> Option<String> {
         ),
         part("Producers (`clients`: `producer-1`):", of_kafka(ConfigKind::Producer).collect()),
         part(
-            "Consumers (`clients`: `consumer-1`; for all consumers: `consumers`):",
+            "Consumers (for one consumer: `consumer-1` in `clients`; for all consumers: `consumers`):",
             of_kafka(ConfigKind::Consumer).collect(),
         ),
         part(
-            "A consumer's application (in the same entry as the consumer's settings):",
+            "The application that uses a consumer (these keys go next to the consumer's settings):",
             ours(&OF_APPLICATIONS),
         ),
         part(

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 /// The label for a run in which an expectation of the scenario file was not met. Such a run continues instead of
 /// failing if the user has overridden the file's settings.
-pub const ELSEWHERE: &str = "not as in the file";
+pub const ELSEWHERE: &str = "expectation not met";
 
 /// The maximum total width of the columns for release-dependent rules in the table that compares releases. The rest of
 /// the page is for the outcome.
@@ -125,7 +125,7 @@ pub fn judged(result: &RunResult) -> String {
 /// grouped by this description.
 pub fn judged_alike(result: &RunResult) -> String {
     let lost = (!result.verdict.loses.is_empty()).then(|| match causes(result) {
-        Some(causes) => format!("loses records by {causes}"),
+        Some(causes) => format!("loses records because of {causes}"),
         None => "loses records".to_owned(),
     });
     with_violations(result, lost.into_iter().collect())
@@ -256,7 +256,7 @@ pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     if !more.is_empty() {
         more.reverse();
         below.push(format!(
-            "These release-dependent rules were also applied and differ between the releases: {}.",
+            "Other release-dependent rules that were applied and that differ between the releases: {}.",
             more.join(", ")
         ));
     }

@@ -295,5 +295,5 @@ fn columns_that_do_not_fit_are_listed_below_the_table() {
     for column in ["lost", "unanswered", "longest no leader"] {
         assert!(head.contains(column) || below.contains(&format!("{column} 0")), "{column} in {text}");
     }
-    assert!(below.contains("until a record was written or failed"), "{text}");
+    assert!(below.contains("until it was written or failed"), "{text}");
 }

@@ -146,8 +146,9 @@ pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
     let first = converted(&parsed.scenario.steps, &Path::default().key("steps"), &parsed.positions)?;
     let (line, column) = parsed.source.line_and_column(first);
     Some(format!(
-        "note: {}:{line}:{column}: this file has no format number, and ends as written only if `drop` silences the \
-         connection, as in format 1. It is read as format 1. To update the file, add `\"format\": 1` before its title.",
+        "note: {}:{line}:{column}: this file has no format number. It is read as format 1, because \
+             it ends as written only if `drop` silences the connection, as in format 1. To update the \
+             file, add `\"format\": 1` before its title.",
         parsed.source.name
     ))
 }
@@ -155,7 +156,8 @@ pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
 /// Adds the format number to the schema of a scenario.
 pub(in crate::scenario) fn add_to_schema(schema: &mut Schema) {
     let number = json_schema!({
-        "description": "The format of this file. Write 2. In format 1, `drop` silences a connection and does not break it.",
+        "description": "The version of the scenario file format. Write 2. In format 1, a `drop` step silences a \
+             connection instead of breaking it.",
         "type": "integer", "minimum": 1, "maximum": CURRENT
     });
     let properties = schema.get_mut("properties").and_then(|properties| properties.as_object_mut());

@@ -30,12 +30,12 @@ pub fn almost_json(
         _ if said.starts_with("control character") => (
             place,
             "a string must end on the line on which it starts".to_owned(),
-            "is a `\"` missing? Write a line break in a string as \\n".to_owned(),
+            "is a closing `\"` missing? Inside a string, write a line break as \\n".to_owned(),
         ),
         _ if said == "invalid escape" => (
             place,
             "this is not a valid escape sequence".to_owned(),
-            "write a backslash in a string as \\\\".to_owned(),
+            "inside a JSON string, write a backslash as \\\\".to_owned(),
         ),
         _ if rest.starts_with("```") => (
             here(3),
@@ -53,7 +53,8 @@ pub fn almost_json(
             (
                 here(quote.len_utf8()),
                 format!("a string needs straight double quotes, not {quote}"),
-                "for example \"orders\"; use a code editor, because word processors replace quotes"
+                "write it like \"orders\", and use a code editor: word processors replace straight \
+                     quotes with curly quotes"
                     .to_owned(),
             )
         }

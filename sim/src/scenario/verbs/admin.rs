@@ -81,13 +81,13 @@ impl Verb<Many<Partition>> for verb::CancelReassignment {
     }
 
     fn exists(_: &Many<Partition>, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        let instead = "delete the reassignment znode, and force a new controller election, because the controller \
-             keeps reassignments in memory: {\"delete_znode\": \"/admin/reassign_partitions\"}, \
+        let instead = "delete the reassignment znode. The controller keeps reassignments in memory, so also force \
+             a controller election: {\"delete_znode\": \"/admin/reassign_partitions\"}, \
              {\"delete_znode\": \"/controller\"}";
         needs_api(
             (ApiKey::AlterPartitionReassignments, 0),
             cluster,
-            "a reassignment cannot be cancelled",
+            "Kafka has no API to cancel a reassignment",
             instead,
         )
     }
@@ -166,7 +166,8 @@ impl Verb<SetBroker> for verb::SetBroker {
             "Trial supports dynamic broker settings only with KRaft, but this cluster uses ZooKeeper in release {}",
             cluster.era
         );
-        Err(Problem::new(what).help("`set` changes the settings of a topic in any cluster"))
+        Err(Problem::new(what)
+            .help("to change the settings of a topic, use `set`, which works with both ZooKeeper and KRaft"))
     }
 
     fn settings(set: &SetBroker, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
@@ -203,7 +204,7 @@ impl Verb<SetBroker> for verb::SetBroker {
             None => format!("{name} back to its default"),
         });
         let whose = broker.as_ref().map_or("all brokers", |(_, called)| called.as_str());
-        let text = format!("set {} of {whose}", words.collect::<Vec<_>>().join(", "));
+        let text = format!("set {} on {whose}", words.collect::<Vec<_>>().join(", "));
         let settings = set.settings.0.iter();
         let settings =
             settings.map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));

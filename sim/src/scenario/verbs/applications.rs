@@ -111,7 +111,7 @@ pub(in crate::scenario) fn describe_start(start: StartAt) -> String {
         StartAt::Earliest => "the beginning".to_owned(),
         StartAt::Latest => "the end".to_owned(),
         StartAt::Offset(offset) => format!("offset {offset}"),
-        StartAt::Ago(span) => format!("the first record of the last {}", Span(span)),
+        StartAt::Ago(span) => format!("the first record that is at most {} old", Span(span)),
     }
 }
 
@@ -190,7 +190,7 @@ impl Verb<Produce> for verb::Produce {
             return Err((path.key("values"), Problem::new("`values` is empty; expected at least one value")));
         }
         if produce.size.is_some() && produce.count.is_none() {
-            let problem = Problem::new("`size` requires `count`: an explicit value already has a size");
+            let problem = Problem::new("`size` requires `count`: only generated records can be given a size");
             return Err((path.name("size"), problem));
         }
         if produce.every.is_some() && produce.value.is_some() {
@@ -333,7 +333,7 @@ impl Verb<Workload> for verb::Workload {
         let size = workload.size.unwrap_or(SIZE);
         let (name, every) = (run.world.nodes.name(node), workload.every);
         run.heading(&format!(
-            "workload by {name}: {left} rounds of {records} × {size} bytes, one every {every}"
+            "workload by {name}: {left} rounds of {records} × {size} bytes, one round every {every}"
         ));
         let partitions: Vec<TopicPartition> = workload.to.0.iter().map(|partition| partition.0).collect();
         // With an explicit `count`, all records of the workload must be sent before the run ends.

@@ -59,14 +59,14 @@ pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
         match (step, &open) {
             (Step::Ask(_), None) => open = Some(path.key("ask")),
             (Step::Ask(_), Some(_)) => {
-                let problem = Problem::new("the previous `ask` has no `answer` yet");
+                let problem = Problem::new("the previous `ask` step has no `answer` step yet");
                 return Err((
                     path.key("ask"),
                     problem.help("every `ask` needs an `answer` before the next `ask`"),
                 ));
             }
             (Step::Answer(_), None) => {
-                let problem = Problem::new("this `answer` has no `ask` before it");
+                let problem = Problem::new("this `answer` step has no `ask` step before it");
                 return Err((path.key("answer"), problem));
             }
             (Step::Answer(_), Some(_)) => open = None,
@@ -76,7 +76,7 @@ pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
     match open {
         None => Ok(()),
         Some(path) => {
-            let problem = Problem::new("this `ask` has no `answer`");
+            let problem = Problem::new("this `ask` step has no `answer` step");
             Err((
                 path,
                 problem

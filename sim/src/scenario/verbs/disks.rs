@@ -182,7 +182,9 @@ impl Verb<PowerOff> for verb::PowerOff {
             SurvivesWord::Nothing => (Survives::Nothing, "unflushed data is lost"),
             SurvivesWord::SomePrefix => (Survives::SomePrefix, "some unflushed data is lost"),
             SurvivesWord::AnySubset => (Survives::AnySubset, "any unflushed write may be lost"),
-            SurvivesWord::TornTail => (Survives::TornTail, "the last write of each file is torn in half"),
+            SurvivesWord::TornTail => {
+                (Survives::TornTail, "half of the last unflushed write to each file is lost")
+            }
         };
         run.heading(&format!("power off {called}: {words}"));
         run.world.power_off(node, survives);
@@ -201,7 +203,7 @@ impl Fault {
             }
             Fault::Slow(factor) => (format!("is {factor} times slower"), vec![DiskFault::Slow(*factor)]),
             Fault::WrittenBack => {
-                ("is synced: the page cache is written back".to_owned(), vec![DiskFault::WrittenBack])
+                ("is synced: the page cache is written to disk".to_owned(), vec![DiskFault::WrittenBack])
             }
             Fault::Rot(rot) => {
                 let fault = DiskFault::Rot { file: rot.file.clone(), position: rot.position };
@@ -250,7 +252,7 @@ impl Verb<DiskStep> for verb::Disk {
             Fault::Slow(factor) => slow == u64::from(factor),
             _ => false,
         };
-        is_so.then(|| format!("the disk of {} is already in this state", disk.at))
+        is_so.then(|| format!("the disk of {} is already in the state that this step sets", disk.at))
     }
 
     fn act(disk: &DiskStep, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -265,8 +267,10 @@ impl Verb<DiskStep> for verb::Disk {
         let before: Vec<_> = partitions.iter().map(|of| readable(run, *of)).collect();
         for fault in faults {
             if !run.world.disk_fault(node, fault) {
-                let problem =
-                    Problem::new(format!("the disk of {called} has no such file or byte at this moment"));
+                let problem = Problem::new(format!(
+                    "the file or byte that this fault targets does not exist on the disk of \
+                         {called} at this moment"
+                ));
                 return Err(Stop::Bad((at.argument.key("fault"), problem)));
             }
         }

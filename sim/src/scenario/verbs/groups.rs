@@ -190,7 +190,7 @@ impl Verb<Process> for verb::Process {
         if process.each.is_none() && process.commits.is_none() {
             return Err((
                 path.clone(),
-                Problem::new("this step changes nothing: expected `each` or `commits`"),
+                Problem::new("this step changes nothing: it needs the key `each` or `commits`"),
             ));
         }
         members(names, &process.by, &path.key("by"))
@@ -205,7 +205,7 @@ impl Verb<Process> for verb::Process {
             let now = run.applications.does(*node);
             processing(process.each, process.commits, now) == now
         };
-        idle(run, &process.by, is_unchanged, "already processes records this way")
+        idle(run, &process.by, is_unchanged, "already has the processing settings that this step sets")
     }
 
     fn act(process: &Process, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

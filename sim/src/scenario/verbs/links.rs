@@ -218,7 +218,7 @@ impl Verb<Link> for verb::Heal {
         let cut: Vec<String> = cut.collect();
         let problem = match &cut[..] {
             [] => problem.help("the scenario has no `cut` step"),
-            cut => problem.help(format!("the scenario cuts {}", cut.join("; "))),
+            cut => problem.help(format!("the scenario cuts these links: {}", cut.join("; "))),
         };
         Err((path.clone(), problem.help(ALLOW)))
     }
@@ -276,8 +276,9 @@ impl Verb<Between> for verb::Reset {
 impl Verb<SlowLink> for verb::SlowLink {
     fn check(link: &SlowLink, names: &Names, path: &Path) -> Result<(), Found> {
         if link.latency.is_none() && link.jitter.is_none() && link.bandwidth.is_none() {
-            let problem =
-                Problem::new("this step changes nothing: expected `latency`, `jitter` or `bandwidth`");
+            let problem = Problem::new(
+                "this step changes nothing: it needs the key `latency`, `jitter` or `bandwidth`",
+            );
             return Err((path.clone(), problem));
         }
         if link.bandwidth == Some(0) {
@@ -299,7 +300,9 @@ impl Verb<SlowLink> for verb::SlowLink {
         let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
         let mut pairs = pairs(run, &link.from, &link.to).into_iter();
         let all = pairs.all(|(one, other)| is_so(one, other) && (link.one_way || is_so(other, one)));
-        all.then(|| "the network link already has these parameters".to_owned())
+        all.then(|| {
+            "the network link already has the latency, jitter and bandwidth that this step sets".to_owned()
+        })
     }
 
     fn act(link: &SlowLink, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -109,8 +109,8 @@ impl Messages {
         if api == ApiKey::BrokerHeartbeat && !whole.eras.iter().any(|era| has_quorum(whole.scenario, era)) {
             let problem =
                 Problem::new("BrokerHeartbeat is only used with KRaft, but this cluster uses ZooKeeper");
-            let help = "to end a broker's ZooKeeper session, `cut` it off from `zookeeper`; `fence` works with \
-                 both ZooKeeper and KRaft";
+            let help = "to end a broker's ZooKeeper session, `cut` the link between the broker and \
+                 `zookeeper`; `fence` works with both ZooKeeper and KRaft";
             return Err((path.key("api"), problem.help(help).help(ALLOW)));
         }
         let has = |era| whole.releases(era).any(|release| api.newest_version(release).is_some());
@@ -121,9 +121,9 @@ impl Messages {
         let mut with_it = RELEASES.iter().filter(|release| api.newest_version(**release).is_some());
         let problem = match (with_it.next(), with_it.next_back()) {
             (Some(since), Some(last)) if Some(last) != RELEASES.last() => {
-                problem.help(format!("the API exists from {since} to {last}"))
+                problem.help(format!("the API exists in releases {since} to {last}"))
             }
-            (Some(since), _) => problem.help(format!("the API exists from {since} on")),
+            (Some(since), _) => problem.help(format!("the API exists in {since} and later")),
             (None, _) => problem,
         };
         Err((path.key("api"), problem.help(ALLOW)))
@@ -244,7 +244,9 @@ impl Verb<String> for verb::Release {
         let known = names.message_rules.iter().map(String::as_str).chain(["all"]);
         let problem = Problem::new(format!("no `hold`, `delay` or `drop` step has the name `{name}`"));
         let problem = match names.message_rules.is_empty() {
-            true => problem.help("name such a step with `as`, or write {\"release\": \"all\"}"),
+            true => problem.help(
+                "give the `hold`, `delay` or `drop` step a name with `as`, or write {\"release\": \"all\"}",
+            ),
             false => problem.near_or_list(name, known),
         };
         Err((path.clone(), problem))

@@ -309,7 +309,7 @@ impl Verb<SetTopic> for verb::Set {
             Some(value) => format!("{name}={value}"),
             None => format!("{name} back to its default"),
         });
-        let text = format!("set {} of {}", words.collect::<Vec<_>>().join(", "), set.topic);
+        let text = format!("set {} on topic {}", words.collect::<Vec<_>>().join(", "), set.topic);
         let settings = settings.into_iter().collect();
         run.order(&text, Command::AlterTopicConfig { topic: Topic::new(&set.topic), settings }, None, at)
     }

@@ -147,7 +147,7 @@ impl Verb<Role> for verb::Fence {
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(whom, &at.argument)?;
-        run.heading(&format!("fence {called}: it is treated as dead"));
+        run.heading(&format!("fence {called}: the controller treats it as dead"));
         let nodes = &run.world.nodes;
         let by = match nodes.has_zookeeper() {
             true => Some(NodeId::ZOOKEEPER),

@@ -135,7 +135,7 @@ impl Verb<SetFeature> for verb::SetFeature {
     fn exists(_: &SetFeature, cluster: &Cluster<'_>) -> Result<(), Problem> {
         needs_quorum(
             cluster,
-            "with ZooKeeper, set `inter.broker.protocol.version` and restart: {\"restart\": ...}",
+            "with ZooKeeper, set `inter.broker.protocol.version` and restart the brokers: {\"restart\": ...}",
         )
     }
 

@@ -294,9 +294,10 @@ impl Verb<When> for verb::When {
 
     fn effect(when: &When, _: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         match when.steps.is_empty() {
-            true => {
-                Err((path.key("do"), Problem::new("`do` is empty, so the trigger has no effect").help(ALLOW)))
-            }
+            true => Err((
+                path.key("do"),
+                Problem::new("`do` is empty, so the `when` step has no effect").help(ALLOW),
+            )),
             false => Ok(()),
         }
     }

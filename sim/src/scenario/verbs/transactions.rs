@@ -159,7 +159,7 @@ fn all_initialized(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) ->
     };
     let problem = Problem::new(format!("{name} cannot begin a transaction before its `init` step"));
     let help = format!(
-        "add {{\"init\": \"{name}\"}} first, and wait for its result with the `call_result` condition"
+        "add {{\"init\": \"{name}\"}} first, and wait for the result of `init` with the `call_result` condition"
     );
     Err((path.clone(), problem.help(help).help(ALLOW)))
 }
@@ -213,7 +213,7 @@ fn no_precondition(_: &EffectContext<'_>, _: &Many<String>, _: &Path) -> Result<
 
 calls! {
     Init after no_precondition: "initializes transactions", "initialize transactions";
-    Begin after all_initialized: "begins a transaction", "begin a transaction each";
+    Begin after all_initialized: "begins a transaction", "each begin a transaction";
     Commit after all_in_transaction: "calls commitTransaction", "call commitTransaction";
     Abort after all_in_transaction: "calls abortTransaction", "call abortTransaction";
 }
@@ -315,7 +315,7 @@ impl Verb<Transform> for verb::Transform {
             return Err((
                 by,
                 Problem::new(
-                    "`by` is empty; expected a consumer and its producer: {\"consumer-1\": \"producer-1\"}",
+                    "`by` is empty; expected a map from consumer to producer: {\"consumer-1\": \"producer-1\"}",
                 ),
             ));
         }
@@ -327,7 +327,7 @@ impl Verb<Transform> for verb::Transform {
                 return Err((
                     by.key(consumer),
                     problem.help(
-                        "a producer has one transaction at a time: give each consumer its own producer",
+                        "a producer can have only one open transaction: give each consumer its own producer",
                     ),
                 ));
             }

@@ -119,10 +119,10 @@ pub(super) const COLUMNS: [Column; 23] = [
     .means("records neither acknowledged nor failed when the run ended"),
     damage("longest wait", "longest_wait_us", |came| Some(came.figures.waited().0))
         .time()
-        .means("the longest time until a record was written or failed"),
+        .means("the longest time from sending a record until it was written or failed"),
     damage("longest no leader", "longest_leaderless_us", |came| Some(came.figures.leaderless().0))
         .time()
-        .means("the longest continuous time that any partition had no leader"),
+        .means("the longest continuous period in which a partition had no leader"),
     damage("written", "records_that_count", |came| Some(came.figures.committed()))
         .gain()
         .means("records written, excluding those in aborted and open transactions"),
@@ -147,12 +147,12 @@ pub(super) const COLUMNS: [Column; 23] = [
         let records = came.story.batches.1;
         (came.story.bytes + records / 2).checked_div(records)
     })
-    .means("bytes sent per record, including its share of the batch header"),
+    .means("bytes sent per record, including the record's share of the batch header"),
     detail("read/s", "read_per_second", |came| Some(per_second(came.story.read, came.lasted))).rate().gain(),
     detail("resent", "records_sent_again", |came| Some(came.story.retried))
         .means("records that a producer sent again"),
     detail("time-outs", "connections_timed_out", |came| Some(came.story.timed_out))
-        .means("connections that a client closed after request.timeout.ms"),
+        .means("connections that a client closed because a request exceeded request.timeout.ms"),
     trouble("duplicates", "duplicates", |came| Some(came.noticed.0)),
     trouble("out of order", "records_out_of_order", |came| Some(came.noticed.1)),
     trouble("not read", "records_not_read", |came| Some(came.figures.not_read()))
@@ -160,7 +160,7 @@ pub(super) const COLUMNS: [Column; 23] = [
     trouble("read again", "records_read_more_than_once", |came| Some(came.figures.read_again)),
     trouble("longest no reader", "longest_unread_us", |came| Some(came.figures.unread().0))
         .time()
-        .means("the longest time that no consumer of a group was reading a partition"),
+        .means("the longest period in which no consumer of a group was reading a partition"),
     trouble("poll threw", POLLS, |came| Some(came.figures.failed_polls.values().sum())),
 ];
 

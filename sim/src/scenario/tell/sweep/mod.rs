@@ -52,7 +52,7 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     let runs = axes.iter().fold(1usize, |runs, (_, values)| runs.saturating_mul(values.len()));
     if runs > MOST_RUNS {
         return Err(Problem::new(format!(
-            "the setting values give {runs} combinations to run; expected at most {MOST_RUNS}"
+            "the given setting values have {runs} combinations, but at most {MOST_RUNS} can be run"
         )));
     }
     let mut points = vec![Vec::new()];
@@ -233,7 +233,8 @@ fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> S
     }
     let mut text = String::new();
     for (with, missed) in left {
-        let heading = format!("The file's expectations were not met with {}:", with.join(", nor with "));
+        let heading =
+            format!("The expectations in the scenario file were not met with {}:", with.join(", nor with "));
         text += &format!("\n{}\n{missed}", wrapped(&heading, PAGE).join("\n"));
     }
     text

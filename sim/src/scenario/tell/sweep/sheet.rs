@@ -137,19 +137,19 @@ impl Choice<'_> {
         let expected = self.all_expected.iter().map(|expected| format!("{EXPECTED} {expected}"));
         let of_all: Vec<String> = of_all.chain(expected).collect();
         if !of_all.is_empty() {
-            notes.push(format!("The same in every row: {}.", of_all.join(", ")));
+            notes.push(format!("Columns with the same value in every row: {}.", of_all.join(", ")));
         }
         let explained = |column: &&Column| !column.means.is_empty();
         let shown = self.shown.iter().map(|column| &COLUMNS[*column]).filter(explained);
         let mut means: Vec<String> =
             shown.map(|column| format!("{}: {}", column.head, column.means)).collect();
-        means.push(format!("{EXPECTED}: every `expect` step of the scenario file succeeded"));
+        means.push(format!("{EXPECTED}: whether every `expect` step of the scenario file succeeded"));
         notes.push(format!("Times are in ms. {}.", means.join("; ")));
         if !self.left_out.is_empty() {
             let mut left_out = self.left_out.clone();
             left_out.sort_unstable();
             notes.push(format!(
-                "Columns omitted for lack of room: {}. `--format json` includes them.",
+                "Columns omitted for lack of space: {}. `--format json` includes them.",
                 heads(&left_out)
             ));
         }
