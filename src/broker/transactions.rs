@@ -150,6 +150,8 @@ impl DataPlane {
         request: &AddPartitionsToTxnRequest,
         env: &mut Env<'_>,
     ) {
+        // A rejected request also updates the coordinator's copy of `transaction.version`.
+        self.with_transactions();
         let is_known = |partition: &TopicPartition| self.replicas.metadata.contains(*partition);
         if request.partitions.iter().all(is_known) {
             self.with_transactions().coordinator.on_add_partitions(context.requester(), request, env);
