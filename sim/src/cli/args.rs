@@ -34,7 +34,7 @@ use std::time::Duration;
   trial run truncation/high-watermark                   print a story, and check all its verdicts
   trial view truncation/high-watermark                  write the story as an interactive HTML page
   trial run scenarios                                   check the verdicts of all stories
-  trial eras truncation/high-watermark                  show the result in each release
+  trial eras truncation/high-watermark                  show the result in each release that has a verdict
   trial eras scenarios                                  show which story fails in which release
   trial eras --list                                     list what changed from release to release
   trial sweep replication/min-isr --set min.insync.replicas=1,2
@@ -81,7 +81,7 @@ pub enum Command {
     Course(Course),
     /// Run scenarios: print what happens in one release, and check the expected results (verdicts).
     Run(Run),
-    /// Show how a scenario ends in each release, or what changed between releases.
+    /// Show how a scenario ends in each release of its `verdicts`, or what changed between releases.
     Eras(Eras),
     /// Write a run as an interactive HTML page, or as data.
     View(View),
@@ -188,12 +188,16 @@ pub enum Format {
 /// Compare releases.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial eras truncation/high-watermark    the result of one scenario in each release
+  trial eras truncation/high-watermark    the result of one scenario in each release of its `verdicts`
   trial eras truncation                   which scenario of a directory fails in which release
   trial eras --list                       all rule changes, release by release
   trial eras --list broker-epoch          the changes of one rule
   trial eras 2.8.0..3.9.2                 what an upgrade would fix, and what it would make worse
-  trial eras 2.5..3.9 log/recovery-skips-epoch-zero    how an upgrade changes the result of one scenario")]
+  trial eras 2.5..3.9 log/recovery-skips-epoch-zero    how an upgrade changes the result of one scenario
+
+Without a range of releases, `eras` runs only the releases in each file's `verdicts`. A row such as `2.7.2 – 4.4.0` \
+joins those with the same result; the releases between them are not run. To run one, use `trial run FILE --era \
+RELEASE`.")]
 pub struct Eras {
     /// Scenario files, directories of scenario files, or names of built-in stories (see `trial course`). For an upgrade
     /// report, start with a range of releases: `2.8.0..3.9.2`.
@@ -272,7 +276,8 @@ pub enum SweepFormat {
 
 `shrink` accepts the output of `trial explore`: a file (`trial shrink found/2.8.0-elections-4711.json`), or the \
 arguments of a `trial replay` line (`trial shrink era=2.8.0 profile=elections seed=4711`). The shrunk scenario violates the \
-same property, and the same rule of a later release fixes it. It has a verdict for every release, and contains the \
+same property, and the same rule of a later release fixes it. It is run in every release, and has verdicts for the \
+releases on both sides of each change of result, except those whose result depends on the seed. It contains the \
 rules given with --rule. The same input gives the same output, unless the search runs out of time, which the output \
 reports.
 Exit codes: 0 the scenario was shrunk, 2 bad input, such as a scenario that does not fail.")]
@@ -326,7 +331,7 @@ pub struct Why {
     #[command(flatten)]
     pub failing: Failing,
     /// The approximate number of points in the failing run from which `trial why` tries random continuations, to see
-    /// how many of them still fail.
+    /// how many of them still fail. The points are a whole number of events apart, so there can be more than N.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
     /// The number of random continuations of the run to try from each point in time; 0 skips this analysis.

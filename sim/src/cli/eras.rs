@@ -1,5 +1,5 @@
-//! `trial eras`: the result of one scenario in each release, a table of the results of many scenarios, and the list of
-//! changes in release-dependent rules.
+//! `trial eras`: the result of one scenario in each release of its `verdicts`, a table of the results of many
+//! scenarios, and the list of changes in release-dependent rules.
 
 use super::args::{Eras, Format};
 use super::out::Out;
@@ -86,6 +86,9 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
         era_table(ready, &results)
     });
     out.text(&table);
+    if table.contains(" – ") {
+        out.text(&releases_that_were_run(ready));
+    }
     let mut total = Outcome::AsExpected;
     for result in &results {
         // The expected results (`verdicts`) in the scenario file do not apply to a run with `--set`.
@@ -101,6 +104,20 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
         }
     }
     Ok(total)
+}
+
+/// Returns the text below a table with a range of releases. The text lists the releases that were run, because a range
+/// can include releases for which the scenario file has no verdict.
+fn releases_that_were_run(ready: &ValidScenario) -> String {
+    let mut eras: Vec<_> = ready.eras.iter().collect();
+    eras.sort_by_key(|era| era.release);
+    let names: Vec<String> = eras.iter().map(ToString::to_string).collect();
+    let text = format!(
+        "Only the releases in the file's `verdicts` were run: {}. Releases between them were not run.",
+        names.join(", ")
+    );
+    let file = &ready.parsed.source.name;
+    format!("{}\nTo run another release: `trial run {file} --era RELEASE`\n", wrapped(&text, PAGE).join("\n"))
 }
 
 /// Runs many scenarios, and prints the distinct results of each scenario with the releases that produce them.

@@ -17,8 +17,8 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 pub struct Which {
     /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `story_release`. If the file
-    /// has none, the default is the newest release in which the scenario fails, or the newest release if it fails in
-    /// none.
+    /// has none, the default is the first release of its `trace`. Without either, it is the newest release in
+    /// `verdicts` in which the scenario fails, or the newest release in `verdicts` if it fails in none.
     #[arg(long, hide_possible_values = true, value_parser = Completed { parse: any, known: releases })]
     pub era: Option<String>,
     /// The random seed. The default is the file's seed, or 0. Seed 0 runs without jitter.

@@ -57,6 +57,26 @@ fn no_output_has_control_characters_or_bidirectional_overrides() {
     }
 }
 
+#[test]
+fn a_range_of_releases_is_followed_by_the_releases_that_were_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let eras = |verdicts: &str| {
+        let text = r#"{ "title": "t", "cluster": { "brokers": 1 }, "steps": [{ "run_for": "1s" }],
+          "verdicts": { VERDICTS } }"#;
+        fs::write(folder.path().join("x.json"), text.replace("VERDICTS", verdicts))
+            .expect("the file is written");
+        let (code, output, errors) = trial_in(folder.path(), &["eras", "x.json"]);
+        assert_eq!(code, 0, "{errors}");
+        output
+    };
+    let range = eras(r#""2.7.2": "holds", "2.8.1": "holds""#);
+    for wanted in ["2.7.2 – 2.8.1", "were run: 2.7.2, 2.8.1.", "were not run", "trial run x.json --era"] {
+        assert!(range.contains(wanted), "{wanted}: {range}");
+    }
+    let single = eras(r#""2.8.1": "holds""#);
+    assert!(!single.contains("were not run"), "{single}");
+}
+
 /// Every command that writes to a file named by the user, with the text that the written file must start with.
 const WRITERS: [(&str, &str); 5] = [
     ("view x.json -o out.json", "<!doctype html>"),
