@@ -163,8 +163,13 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
     let known = reason.cure().into_iter().flat_map(|cure| &cure.known);
     scenario.read.extend(known.map(|known| known.source.to_owned()));
     scenario.lesson = changes.first().map(|change| {
-        let question = change.question().trim_end_matches('.');
-        format!("{question}. Since {}: {}.", change.since, after_colon(change.value().about))
+        format!(
+            "The release-dependent rule `{}` decides this failure: it determines {}. Since {}: {}.",
+            change.rule,
+            after_colon(change.question()),
+            change.since,
+            after_colon(change.value().about)
+        )
     });
     let mut read: Vec<String> = Vec::new();
     for one in std::mem::take(&mut scenario.read) {

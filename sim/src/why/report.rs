@@ -102,7 +102,7 @@ fn test_in_words(support: &Support) -> Vec<String> {
         some => format!("in {some} with the fix, where the failure may have another cause"),
     };
     let test = format!(
-        "Test of the fix: the run is the same with and without the fix for the first {} ms. In \
+        "Test of the fix: the runs with and without the fix are identical up to {} ms. In \
              {pairs} runs with other seeds and network delays, the failure recurs in {without_fix} \
              without the fix, and {with_fix}.",
         same_until.millis()
@@ -256,7 +256,7 @@ fn plot(why: &Why) -> Vec<String> {
             )
         }
         None if chances.iter().all(|chance| chance.failed == chance.futures) => {
-            "  The failure does not depend on chance: every random continuation of the run fails, wherever it starts.".to_owned()
+            "  Every random continuation of the run failed, from every point in time.".to_owned()
         }
         None => "  No single moment decided the failure: its probability never jumps by 25 percentage points.".to_owned(),
     });

@@ -81,7 +81,8 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
                 let records = if named.len() == 1 { "it".to_owned() } else { records.join(" and ") };
                 match fate {
                     Some(how) => format!("dropped {records} {how}"),
-                    None => format!("never had {records}"),
+                    None if named.len() == 1 => "does not have that batch".to_owned(),
+                    None => format!("does not have the original batch of {records}"),
                 }
             })
             .collect();

@@ -52,7 +52,8 @@ impl ValidScenario {
         if with_quorum.is_empty() {
             notes.extend(self.quorum_keys_with_zookeeper());
         } else if !self.names.controllers.is_empty() {
-            notes.extend(self.separate_controllers(with_quorum.len() == eras.len()));
+            let always = eras.iter().chain(&self.eras).all(|era| has_quorum(self.scenario(), era));
+            notes.extend(self.separate_controllers(always));
         }
         notes.extend(with_quorum.iter().find_map(|era| self.overridden_min_isr(era)));
         for note in eras.iter().flat_map(|era| internal_topics::notes(self, era)) {
@@ -138,8 +139,8 @@ impl ValidScenario {
     }
 
     /// Returns messages for the author of a scenario whose KRaft controllers are separate nodes. The messages list the
-    /// keys that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if no
-    /// run of the scenario file uses ZooKeeper.
+    /// keys that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if
+    /// neither the requested release nor any release in the file's `verdicts` uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();

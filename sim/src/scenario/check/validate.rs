@@ -272,7 +272,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
         if !note_names().any(|note| note == name) {
             let problem =
                 Problem::new(format!("`{name}` is not the name of a note (an event that a run can report)"));
-            let problem = problem.near_or_list(name, note_names());
+            let problem = problem.near_or_list(name, note_names().collect::<BTreeSet<_>>());
             return Err((root.key("sees").index(index), problem));
         }
     }

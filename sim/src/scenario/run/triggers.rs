@@ -158,8 +158,8 @@ impl Runner<'_> {
         let waits_until = self.waits_until;
         let Trigger { when, path, .. } = self.triggers.waiting.remove(index);
         self.triggers.find_next_due();
-        let after = when.after.map_or(String::new(), |after| format!("{after} after "));
-        self.world.recorder.step(self.world.now(), &format!("{after}when {}", when.condition));
+        let after = when.after.map_or(String::new(), |after| format!(", after a delay of {after}"));
+        self.world.recorder.step(self.world.now(), &format!("when {}{after}", when.condition));
         for (number, step) in when.steps.iter().enumerate() {
             self.attempt(step, path.key("do").index(number), true)?;
         }

@@ -80,11 +80,15 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     losses(expected, result, lines);
     if expected.by != is.by && same_losses(expected, is) {
         let name = |by: Option<DeclaredLoss>| by.map_or("nothing", |by| by.name());
-        lines.push(format!(
-            "  the expected cause of the loss (`by`) is {}, but the actual cause is {}",
-            name(expected.by),
-            name(is.by)
-        ));
+        let actual = name(is.by);
+        lines.push(if expected.by.is_none() {
+            format!("  the verdict has no `by`, but the settings allow this loss: add `\"by\": \"{actual}\"`")
+        } else {
+            format!(
+                "  the expected cause of the loss (`by`) is {}, but the actual cause is {actual}",
+                name(expected.by)
+            )
+        });
     }
 }
 

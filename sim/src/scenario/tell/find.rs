@@ -130,6 +130,7 @@ const KEYWORDS: &[(&str, &[&str])] = &[
         "read from follower nearest replica rack",
         &["replication/fetch-from-follower", "consumer/read-replica-unreachable"],
     ),
+    ("hanging", &["transactions/abort-hanging-transaction", "transactions/late-produce-hangs"]),
     ("delayed delivery schedule later", &["patterns/delay-queue"]),
     ("leader skew imbalance unbalanced", &["failover/preferred-leader"]),
     ("throughput latency performance batch", &["producer/linger-and-batch", "producer/compression"]),
@@ -401,6 +402,12 @@ mod tests {
         let found = find(&all, "consume transform produce");
         let chapters: Vec<&str> = found.iter().take(3).map(|story| story.chapter()).collect();
         assert_eq!(chapters, ["transactions"; 3]);
+    }
+
+    #[test]
+    fn hanging_transaction_finds_its_story_first() {
+        let all = Story::all();
+        assert_eq!(find(&all, "hanging transaction")[0].name, "transactions/abort-hanging-transaction");
     }
 
     #[test]

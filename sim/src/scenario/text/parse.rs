@@ -151,7 +151,11 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 .help(format!("replay the recording with `trial compare {}`", source.name))
         }
         SerdeMessage::Unknown { what, given, expected } => {
-            let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");
+            let message = match what {
+                "choice" => format!("`{given}` is not a valid value here"),
+                _ => format!("there is no {what} `{given}`"),
+            };
+            let problem = Problem::new(message).label("unknown");
             let scope = match what {
                 "key" => Scope::File,
                 "verb" => Scope::Step,

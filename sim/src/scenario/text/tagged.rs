@@ -5,6 +5,7 @@
 //! therefore reads the entries itself, and passes the one variant entry to the enum.
 
 use super::aliases::{Keys, Scope};
+use crate::scenario::problem::near;
 use serde::de::value::EnumAccessDeserializer;
 use serde::de::{Deserialize, Visitor};
 use serde::de::{
@@ -38,6 +39,11 @@ pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
         let key = keys.original::<A::Error>(&given)?;
         if other(&key, map)? {
             continue;
+        }
+        if T::SCOPE == Scope::Step && key != "may_miss" && near(&given, ["allow_no_effect"]).is_some() {
+            return Err(A::Error::custom(format!(
+                "there is no key `{given}`: did you mean `allow_no_effect`?"
+            )));
         }
         if found.is_some() {
             return Err(A::Error::custom(format!(

@@ -332,9 +332,14 @@ impl Verb<Workload> for verb::Workload {
         let ((left, _), records) = (workload.sends(), workload.records());
         let size = workload.size.unwrap_or(SIZE);
         let (name, every) = (run.world.nodes.name(node), workload.every);
-        run.heading(&format!(
-            "workload by {name}: {left} rounds of {records} × {size} bytes, one round every {every}"
-        ));
+        let heading = match (left, records) {
+            (1, 1) => format!("workload by {name}: 1 record of {size} bytes"),
+            (_, 1) => format!("workload by {name}: {left} records of {size} bytes, one every {every}"),
+            _ => format!(
+                "workload by {name}: {left} rounds of {records} × {size} bytes, one round every {every}"
+            ),
+        };
+        run.heading(&heading);
         let partitions: Vec<TopicPartition> = workload.to.0.iter().map(|partition| partition.0).collect();
         // With an explicit `count`, all records of the workload must be sent before the run ends.
         let steady = workload.count.is_none();
