@@ -444,9 +444,9 @@ fn errors_during_a_run_have_their_own_exit_codes() {
            {{ "kill": "follower of orders-0" }}, {{ "run_for": "1s" }}"#
     ));
     let said = one_error("a role that no node has", &output, 2);
-    assert!(said.contains("no follower of orders-0 runs at this moment"), "{said}");
+    assert!(said.contains("no follower of orders-0 is running at this moment"), "{said}");
     assert!(said.contains("x.json:10:"), "{said}");
-    assert!(said.contains("at 45000 ms in era 2.8.2, seed 0"), "{said}");
+    assert!(said.contains("at 45000 ms in Kafka 2.8.2, seed 0"), "{said}");
     // The output has the events up to the failed step. It omits the final check of the records and the result of the
     // run.
     let story = String::from_utf8_lossy(&output.stdout);
@@ -515,7 +515,10 @@ fn lost_batches_are_counted_and_can_be_declared_in_the_verdict() {
     }
     let (code, said) = with(r#"{ "loses": ["4 batches"], "by": "acks=1" }"#);
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("5 batches of generated records are lost, as acks=1 allows\n"), "{said}");
+    assert!(
+        said.contains("5 batches of generated records are lost, which Kafka allows with acks=1\n"),
+        "{said}"
+    );
     assert_eq!(said.matches("of generated records").count(), 1, "{said}");
     let (code, said) = with(r#""holds""#);
     assert_eq!(code, Some(1), "{said}");
@@ -577,7 +580,7 @@ fn every_value_of_a_setting_has_its_row() {
     };
     assert!(row("1 ").contains("loses 5 batches") && said.contains("as expected"), "{said}");
     assert!(said.contains("\nacks  lost  unanswered  longest wait  longest no leader  written  "), "{said}");
-    assert!(said.contains("The same in every row: failed 0"), "{said}");
+    assert!(said.contains("Columns with the same value in every row: failed 0"), "{said}");
     let cells =
         |value: &str| row(value).split_whitespace().skip(1).take(2).map(str::to_owned).collect::<Vec<_>>();
     assert_eq!(

@@ -54,7 +54,7 @@ fn the_summary_line_names_unfinished_and_failed_work() {
         ),
         (
             json!([{ "kill": "broker-0" }, { "kill": "broker-1" }, { "run_for": "1m" }]),
-            "4.1.2 pay-0 ends WITHOUT A LEADER;",
+            "4.1.2 pay-0 ends the run WITHOUT A LEADER;",
         ),
     ] {
         let (code, said) = run(&steps);

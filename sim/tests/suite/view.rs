@@ -312,7 +312,7 @@ fn a_sweep_is_drawn_as_bars() {
     let page = std::fs::read_to_string(folder.path().join("min-isr-sweep.html")).expect("the file exists");
     assert_eq!(page.matches("<section>").count(), 2, "{page}");
     assert!(page.contains("<h2>min.insync.replicas=3</h2>") && page.contains("<b class=\"kept\">"), "{page}");
-    assert!(page.contains("longest without a leader") && !page.contains("{{"), "{page}");
+    assert!(page.contains("longest time without a leader") && !page.contains("{{"), "{page}");
     std::fs::write(folder.path().join("mine"), "mine").expect("the file can be written");
     for bad in [&["--format", "html", "-o", "mine"][..], &["--format", "text", "-o", "new.html"]] {
         let (code, said) = trial(folder.path(), &[&sweep[..4], bad].concat());
