@@ -126,7 +126,7 @@ mod tests {
         for row in [
             "| bytes of a scenario file | 1,000,000 | hand-written scenarios are far smaller |",
             "| brokers | 300 | larger Kafka clusters are rare |",
-            "| a duration | 24h | a larger value probably has the wrong unit |",
+            "| a duration | 24h | a longer duration probably has the wrong unit |",
         ] {
             assert!(table.contains(row), "{table}");
         }

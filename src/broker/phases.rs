@@ -6,7 +6,7 @@ use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
 
-/// A duration that is longer than the period of any task that is scheduled from the broker's start time.
+/// A duration that is longer than the period of any periodic task of a broker.
 const LONG: Micros = Micros::from_millis(24 * 3600 * 1000);
 
 impl Broker {

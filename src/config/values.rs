@@ -249,7 +249,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// Reads `cleanup.policy`, a list. The table of definitions writes its default as `['delete']`.
+    /// Reads `cleanup.policy`, a list. Its default value has the form `['delete']`.
     pub(super) fn cleanup_policy(&self, names: &[&str]) -> Result<Option<CleanupPolicy>, ConfigError> {
         self.read(names, "`delete`, `compact`, or both", |_, text| {
             let mut words = text.split(',').map(|word| word.trim_matches(['[', ']', '\'', ' ']));

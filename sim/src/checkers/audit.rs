@@ -570,7 +570,7 @@ fn fate(
             )
         }
         None if copies.is_empty() => "no replica has the record".to_owned(),
-        None => "the current leader never had the record".to_owned(),
+        None => "the current leader never had that batch".to_owned(),
     };
     Fate::Lost { declared, how }
 }

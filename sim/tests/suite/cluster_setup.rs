@@ -223,7 +223,7 @@ fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
     let excluded =
         excluded.replace(r#""title""#, r#""not_since": { "4.0": "There is no ZooKeeper." }, "title""#);
     let notes = ready(&excluded).notes();
-    assert!(matches!(&notes[..], [note] if note.contains("a verdict for 4.0")), "{notes:?}");
+    assert!(matches!(&notes[..], [note] if note.contains("an expected result for 4.0")), "{notes:?}");
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> 
                 Some(drop) => {
                     format!("the leader dropped the record at {} ms due to {}", drop.at.millis(), drop.why)
                 }
-                None => "the leader never had the record".to_owned(),
+                None => "the leader never had that batch".to_owned(),
             };
         let line = format!(
             "{promise}: {name} is the leader in epoch {}, but lacks the record; {how}.",

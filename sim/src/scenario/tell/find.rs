@@ -141,7 +141,7 @@ const KEYWORDS: &[(&str, &[&str])] = &[
 ];
 
 /// Stop words, which are ignored when the built-in scenarios are searched for a user's question.
-const STOP_WORDS: &str = " a after all am an and any are as at be been but by can cannot could did do does for from get gets go \
+const STOP_WORDS: &str = " a after all am an and any are as at be been but by can cannot could did do does either for from get gets go \
     had happen happens has have how i if in into is it its kafka me message messages my no not of on one or our should so some that the their \
     them then there they this time to us use was we what when where whether which who why will with would you your ";
 
