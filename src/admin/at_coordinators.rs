@@ -28,7 +28,8 @@ pub(super) struct AtCoordinators {
     /// The transactional id to describe, or `None` to list all transactions.
     id: Option<Arc<str>>,
     gives_up_at: Option<Time>,
-    /// The brokers that have yet to respond. Empty until they are known.
+    /// The brokers that the admin tool still needs a response from. Empty until the tool has learned which brokers to
+    /// query.
     left: Vec<NodeId>,
     call: Option<CallId>,
     has_failed: bool,
@@ -135,7 +136,7 @@ impl AtCoordinators {
         Ok(())
     }
 
-    /// Handles a request that was lost with its connection, by starting again after the back-off.
+    /// Handles a request that failed because its connection was lost. The admin tool starts over after the back-off.
     pub fn on_lost(&mut self, call: CallId) {
         self.has_failed |= self.call.take_if(|asked| *asked == call).is_some();
     }

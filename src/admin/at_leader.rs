@@ -116,7 +116,7 @@ impl AtLeader {
         AtLeader::new(partition, Work::DeleteRecords(before))
     }
 
-    /// Creates an admin tool that prints the producers that a partition's leader knows.
+    /// Creates an admin tool that asks a partition's leader for its known producers, and prints them.
     pub fn describe_producers(partition: TopicPartition) -> AtLeader {
         AtLeader::new(partition, Work::Describe)
     }
@@ -202,7 +202,7 @@ impl AtLeader {
         }
     }
 
-    /// Handles a request that was lost with its connection, so that it is sent again.
+    /// Handles a request that failed because its connection was lost. The admin tool will send the request again.
     pub fn on_lost(&mut self, call: CallId) {
         match self.stage {
             Stage::Metadata(asked) if asked == call => self.stage = Stage::FindBroker,

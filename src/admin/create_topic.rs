@@ -6,10 +6,12 @@
 //!    no gaps in the partition numbers.
 //! 4. Write `/config/topics/<topic>`, then create `/brokers/topics/<topic>`. The two writes are not atomic.
 //!
-//! No modelled release checks that the brokers of an explicit assignment exist, so it may name future brokers.
+//! No simulated Kafka release checks that the brokers of an explicit assignment exist. The assignment may therefore
+//! name brokers that join the cluster later.
 //!
-//! Left out: `--if-not-exists` and `--disable-rack-aware`. From 3.0 on Kafka's tool sends a request to a broker, which
-//! takes the same steps.
+//! Left out: `--if-not-exists` and `--disable-rack-aware`.
+//!
+//! From 3.0 on Kafka's tool sends a request to a broker, and that broker takes the same steps.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{

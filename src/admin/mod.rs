@@ -238,7 +238,8 @@ impl Operator {
         Operator { has_zookeeper: false, ..Operator::new(era, brokers) }
     }
 
-    /// Whether the operator has ever requested an unclean election for a partition, and so accepted data loss.
+    /// Whether the operator has ever requested an unclean leader election for a partition. Such a request means that
+    /// the operator accepts data loss in that partition.
     pub fn has_allowed_loss(&self, partition: TopicPartition) -> bool {
         self.unclean.contains(&partition)
     }

@@ -49,8 +49,8 @@ fn refusal(era: &Era, error: KafkaError, first: char, rest: String) -> OperatorE
     OperatorError { error, message }
 }
 
-/// Places `replication_factor` replicas of `partitions` new partitions, the first of which has number
-/// `first_partition`.
+/// Assigns replicas to brokers for new partitions. `partitions` is the number of new partitions, and they are numbered
+/// from `first_partition`. Each partition gets `replication_factor` replicas.
 ///
 /// # Errors
 /// Returns Kafka's error, with the release's message, if there are no partitions, no replicas, more replicas than

@@ -1,11 +1,11 @@
-//! Which names a topic may have (`Topic.validate`, `Topic.hasCollision`).
+//! Validates topic names (`Topic.validate`, `Topic.hasCollision`).
 
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::log::log_manager::METADATA_TOPIC;
 
-/// `MAX_NAME_LENGTH`.
+/// The maximum length of a topic name (`MAX_NAME_LENGTH`).
 const MAX_LENGTH: usize = 249;
 
 /// From 0.11 on, the error messages for topic names come from the clients library.
@@ -19,11 +19,11 @@ fn is_legal(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
 }
 
-/// Rejects a name that is invalid or reserved for a new topic.
+/// Validates the name of a new topic. Rejects a name that is invalid or reserved.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
     if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
-        // Up to 3.8.0 Kafka returns the error code TOPIC_AUTHORIZATION_FAILED here, which the simulator's `KafkaError`
-        // does not have.
+        // Up to 3.8.0, Kafka returns the error code TOPIC_AUTHORIZATION_FAILED here. The simulator's `KafkaError` does
+        // not have that code, so INVALID_REQUEST is used instead.
         return refuse(
             KafkaError::InvalidRequest,
             format!("Creation of internal topic {name} is prohibited."),
@@ -32,7 +32,7 @@ pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
     validate(name, era)
 }
 
-/// Refuses a name that no topic may have.
+/// Rejects an invalid topic name.
 pub(crate) fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     let in_clients = era.release.look_up(IN_CLIENTS) == Some(&true);
     let message = if name.is_empty() {

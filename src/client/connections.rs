@@ -47,7 +47,7 @@ pub enum ConnectionState {
     },
     /// The connection is being opened.
     Connecting {
-        /// The time at which the connection attempt times out. Before 2.7 it never does.
+        /// The time at which the connection attempt times out. Before Kafka 2.7, connection attempts have no timeout.
         give_up_at: Time,
     },
     /// The peer has accepted the connection but has not responded to ApiVersions yet.
@@ -92,7 +92,7 @@ pub struct InFlightRequest {
 /// A client's connection to one peer.
 #[derive(Clone, Debug)]
 pub struct Connection {
-    /// The peer and the channel of the connection.
+    /// The node that the connection leads to, and which of the client's connections to that node this is.
     pub route: Route,
     /// The state of the connection.
     pub state: ConnectionState,

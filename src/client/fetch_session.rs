@@ -8,9 +8,11 @@
 //! If the broker creates no session for the fetcher, its response has no session id, and every request lists all
 //! partitions. Brokers up to 1.0 have no fetch sessions and always respond that way.
 //!
-//! Left out: a consumer that closes does not close its sessions (KAFKA-7109, from 3.5 on), so brokers evict them later.
-//! The race in which a client's background thread handles a response after the next request is built (KAFKA-8052, up to
-//! 2.2).
+//! Left out:
+//! - From 3.5 on, Kafka's consumer closes its fetch sessions when it is closed (KAFKA-7109). The simulated consumer
+//!   behaves as before KAFKA-7109, so brokers evict its sessions later.
+//! - Up to 2.2, Kafka has a race in which a client's background thread handles a response after the next request is
+//!   built (KAFKA-8052).
 
 use crate::error::KafkaError;
 use crate::ids::TopicPartition;
@@ -32,8 +34,8 @@ impl Default for FetchSessionHandler {
 }
 
 impl FetchSessionHandler {
-    /// Whether the fetch session still has partitions. If so, a fetcher with nothing left to fetch must send one more
-    /// request, to remove those partitions from the session.
+    /// Whether the fetch session still has partitions. If it has, and the consumer or follower has nothing left to
+    /// fetch, then one more request is needed to remove those partitions from the session.
     pub fn is_open(&self) -> bool {
         !self.next.is_full() && !self.partitions.is_empty()
     }

@@ -22,7 +22,7 @@ pub(super) struct IdleTopics {
     topics: BTreeMap<Topic, Expiry>,
 }
 
-/// When a producer forgets the metadata of one unused topic.
+/// The point at which a producer forgets the metadata of an unused topic.
 #[derive(Copy, Clone, Debug)]
 enum Expiry {
     /// The topic's idle timer has not started yet. It starts with the next Metadata response.

@@ -12,8 +12,10 @@
 //! 6. From 3.7 on, a former leader names the new leader in its error response, and the client uses it (KIP-951).
 //! 7. A client that rebootstraps forgets all brokers, topics and leaders. A producer also forgets idle topics.
 //!
-//! Left out: requests for new topics only (KIP-526). The leader's address in an error response (KIP-951). Refreshing
-//! for a leaderless partition or a missing topic that the client does not need at that moment.
+//! Left out:
+//! - Metadata requests that ask only for new topics (KIP-526).
+//! - The leader's address in an error response (KIP-951).
+//! - Metadata refreshes for a leaderless partition or a missing topic that the client does not need at that moment.
 
 use super::backoff::ExponentialBackoff;
 use super::idle_topics::IdleTopics;
@@ -57,7 +59,8 @@ struct KnownPartition {
     /// The newest leader epoch of the partition that the client has seen in any response. If this epoch is newer than
     /// the epoch of the cached leader, the client does not use the cached leader.
     seen: Option<LeaderEpoch>,
-    /// Whether the last Metadata response for the partition was ignored because its leader epoch was stale.
+    /// Whether the client ignored this partition's entry in the last Metadata response, because the entry had a stale
+    /// leader epoch.
     is_doubted: bool,
 }
 
@@ -102,8 +105,8 @@ pub struct Metadata {
     failures: u32,
     /// A counter that increases whenever the metadata is replaced.
     version: u64,
-    /// The metadata from the next response expires this much earlier than `metadata.max.age.ms`. The shift keeps
-    /// clients from all refreshing at the same time.
+    /// How much earlier than `metadata.max.age.ms` the metadata from the next response expires. This shift keeps
+    /// clients from all refreshing their metadata at the same time.
     ahead: Micros,
 }
 
@@ -193,7 +196,8 @@ impl Metadata {
         }
     }
 
-    /// Removes the topics that expire with this Metadata response, together with their leader epochs.
+    /// Called when a Metadata response arrives. Removes the topics that have been idle for too long, together with
+    /// their leader epochs.
     fn forget_idle_topics(&mut self, env: &mut Env<'_>) {
         let Some(idle) = &mut self.idle_topics else { return };
         let forgotten = idle.on_response(env);
@@ -343,7 +347,7 @@ impl Metadata {
         self.failures > 0
     }
 
-    /// The id of a topic, if the last response had one.
+    /// Returns the id of a topic, if the last Metadata response included the id.
     pub(crate) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.topic_ids.get(&topic).copied()
     }
@@ -405,8 +409,8 @@ impl Metadata {
         self.requested = true;
     }
 
-    /// Applies a Metadata response of API version `version`. Returns the leader changes, if diagnostic events (`Note`)
-    /// are being recorded.
+    /// Applies a Metadata response of API version `version`. Returns the partitions whose leader has changed, but only
+    /// if the simulator is recording diagnostic events (`Note`).
     pub fn update(&mut self, answer: MetadataResponse, version: i16, env: &mut Env<'_>) -> Vec<LeaderChange> {
         if answer.brokers.is_empty() {
             self.failed(env);

@@ -13,9 +13,12 @@
 //! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
 //! 7. A client closes idle connections (`idle`).
 //!
-//! Left out: the metadata back-off after a failed connection (from 2.4.1 on), unless the connection carried the
-//! Metadata request, waited for ApiVersions, or was the last one of a client that rebootstraps and whose back-off still
-//! grows. The choice between a new connection and an idle one (up to 2.2): the client takes the idle one.
+//! Left out:
+//! - From 2.4.1 on, Kafka starts the metadata back-off after a failed connection. This client starts the metadata
+//!   back-off only if the connection carried the Metadata request or was waiting for ApiVersions, and in one more case.
+//!   If rebootstrapping is enabled and the client's last connection fails, the client starts the metadata back-off
+//!   unless that back-off has reached its maximum.
+//! - Up to 2.2, Kafka chooses between a new connection and an idle one. This client always uses the idle one.
 
 mod bootstrap;
 mod idle;
@@ -41,13 +44,14 @@ use std::collections::VecDeque;
 pub struct ClientSettings {
     /// `request.timeout.ms`.
     pub request_timeout: Micros,
-    /// `reconnect.backoff.ms` up to `reconnect.backoff.max.ms`.
+    /// The reconnect back-off, which grows from `reconnect.backoff.ms` to `reconnect.backoff.max.ms`.
     pub reconnect: ExponentialBackoff,
-    /// `retry.backoff.ms` up to `retry.backoff.max.ms`.
+    /// The retry back-off, which grows from `retry.backoff.ms` to `retry.backoff.max.ms`.
     pub retry: ExponentialBackoff,
     /// `metadata.max.age.ms`.
     pub metadata_max_age: Micros,
-    /// `socket.connection.setup.timeout.ms` up to its `.max.ms`. `None` means no timeout (before 2.7).
+    /// The connection setup timeout, which grows from `socket.connection.setup.timeout.ms` to
+    /// `socket.connection.setup.timeout.max.ms`. `None` means no timeout, as before Kafka 2.7.
     pub connection_setup: Option<ExponentialBackoff>,
     /// The maximum number of in-flight requests on one connection.
     pub max_in_flight: usize,
@@ -134,9 +138,9 @@ pub struct NetworkClient {
     settings: ClientSettings,
     /// The client's view of the cluster.
     pub metadata: Metadata,
-    /// The connections, sorted by route.
+    /// The connections, sorted by their destination (`Route`).
     connections: Vec<Connection>,
-    /// For each of `connections`, the time at which it is closed if it stays idle.
+    /// For each entry of `connections`, the time at which that connection is closed if it stays idle.
     idle_at: Vec<Time>,
     /// `connections.max.idle.ms`.
     max_idle: Option<Micros>,
@@ -172,8 +176,8 @@ impl NetworkClient {
         }
     }
 
-    /// Sets the component number in this client's request ids (`CallId`), for a node with several components that send
-    /// requests.
+    /// Sets the number that this network client includes in its request ids (`CallId`). If a node has several
+    /// components that send requests, this number tells their requests apart.
     pub fn of_part(self, part: u8) -> NetworkClient {
         NetworkClient { part, ..self }
     }
@@ -210,7 +214,7 @@ impl NetworkClient {
         self.lost.pop_front()
     }
 
-    /// Returns the release-dependent behaviour of the client's Kafka release.
+    /// Returns the behaviours that differ between Kafka releases (`Rules`), as they apply to this client.
     pub fn rules(&self) -> &Rules {
         &self.era.rules
     }
@@ -276,7 +280,7 @@ impl NetworkClient {
         self.next_metadata(now).min(self.bootstrap.triggers_at).min(self.next_idle())
     }
 
-    /// Whether a request can be sent to a broker; opens its connection if there is none.
+    /// Returns whether a request can be sent to a broker. Opens a connection to the broker if there is none.
     #[inline]
     pub fn ready(&mut self, to: impl Into<Route>, env: &mut Env<'_>) -> Readiness {
         if self.metadata_call.is_none() && self.metadata.due_at() <= env.now {
@@ -313,7 +317,7 @@ impl NetworkClient {
         })
     }
 
-    /// Whether a broker is connected, so that its release is known.
+    /// Whether the client is connected to a broker, and therefore knows the broker's Kafka release.
     pub fn is_connected(&self, node: NodeId) -> bool {
         let index = self.connections.binary_search_by_key(&node.into(), |connection| connection.route);
         index.is_ok_and(|index| self.connections[index].peer().is_some())
@@ -454,8 +458,8 @@ impl NetworkClient {
         }
     }
 
-    /// Handles the end of a connection: all its in-flight requests are lost. If this client closed the connection, no
-    /// channel event follows.
+    /// Handles a closed or failed connection, whose in-flight requests are all lost. If this client closed the
+    /// connection itself, the simulated network sends it no `ChannelEvent` afterwards.
     fn on_disconnect(&mut self, index: usize, loss: Loss, env: &mut Env<'_>) {
         self.idle_at[index] = Time::NEVER;
         let connection = &mut self.connections[index];

@@ -4,8 +4,8 @@
 //! ```text
 //!            records               work is done
 //!   Polls ------------> Works ------------------> Commits ---> Polls
-//!     |  ^                          (if it commits itself)
-//!     +--+ nothing, for a second
+//!     |  ^                          (with manual commits)
+//!     +--+ `poll` returns no records after its timeout of one second
 //! ```
 //!
 //! One application thread does all of this. While that thread processes records, the consumer's heartbeat thread is the

@@ -54,7 +54,7 @@ impl Consumer {
         self.member_mut().membership.wait_until(until);
     }
 
-    /// Schedules the next heartbeat after one that did not reach the coordinator.
+    /// Schedules the next heartbeat after a heartbeat has failed to reach the coordinator.
     pub(super) fn back_off_heartbeat(&mut self, env: &mut Env<'_>) {
         let retry = self.retry;
         let member = self.member_mut();

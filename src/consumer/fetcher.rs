@@ -276,7 +276,8 @@ impl Consumer {
                     by_policy: true,
                 });
             }
-            // A follower may lack records that the leader has, so retry at the leader before resetting.
+            // A follower has returned OFFSET_OUT_OF_RANGE, but may only lack records that the leader has. Fetch from
+            // the leader before resetting the position.
             KafkaError::OffsetOutOfRange if assigned.preferred_replica.take().is_some() => {}
             KafkaError::OffsetOutOfRange if fetch_offset != position.offset => {}
             KafkaError::OffsetOutOfRange => {

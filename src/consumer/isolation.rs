@@ -12,8 +12,8 @@ use crate::messages::fetch::{AbortedTransaction, IsolationLevel};
 
 /// The filter for the batches of one partition in one Fetch response.
 pub(super) struct Isolation {
-    /// The aborted transactions that the consumer has not reached yet in the fetched batches, in reverse order. Empty
-    /// with `read_uncommitted`.
+    /// The aborted transactions whose first offset the consumer has not reached yet. The next one to be reached is at
+    /// the end of the list. The list is empty with `read_uncommitted`.
     aborted: Vec<AbortedTransaction>,
     /// The ids of the producers whose transactional batches are currently skipped.
     left_out: Vec<i64>,
@@ -30,9 +30,9 @@ impl Isolation {
         Isolation { aborted, left_out: Vec::new() }
     }
 
-    /// Takes the next batches that the application may see from the front of `batches`, up to the first aborted or
-    /// control batch. There may be no such batches. Then drops the aborted and control batches that directly follow.
-    /// Returns the visible batches, and the header of the last batch that was taken or dropped.
+    /// Removes two runs of batches from the front of `batches`. The first run has the batches that the application may
+    /// see, and can be empty. The second run has the aborted and control batches that directly follow. Returns the
+    /// batches of the first run, and the header of the last batch that was removed.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
         let given = batches.iter().take_while(|batch| self.gives(batch)).count();
         let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();

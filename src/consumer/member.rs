@@ -56,7 +56,8 @@ pub struct Member {
     outbox: VecDeque<(Request, RequestPurpose)>,
     calls: Vec<(CallId, RequestPurpose)>,
     unread: VecDeque<Response>,
-    /// The metadata version at which the group leader started to wait for newer metadata, if it is waiting.
+    /// Set while this member, as the group leader, is waiting for newer metadata. The value is the metadata version at
+    /// the start of the wait.
     awaits_metadata: Option<u64>,
     /// The coordinator that the member used last.
     last_coordinator: Option<NodeId>,

@@ -211,7 +211,8 @@ impl Membership {
         &self.topics
     }
 
-    /// Whether the member has no group work pending: it knows its coordinator, and has no rejoin due or in progress.
+    /// Whether the member has nothing left to do in the group protocol: it knows its coordinator, and no rejoin is due
+    /// or in progress.
     #[inline]
     pub fn is_settled(&self) -> bool {
         if self.is_alone {
@@ -311,8 +312,9 @@ impl Membership {
             Ok(coordinator) => {
                 self.coordinator = Some(coordinator);
                 self.session_ends_at = now + self.settings.session_timeout;
-                // Whenever the coordinator is unknown, the heartbeat thread sleeps for one retry back-off. The
-                // application may commit offsets while that thread sleeps.
+                // Delay the next heartbeat by at least one retry back-off, because Kafka's heartbeat thread sleeps that
+                // long whenever the coordinator is unknown. The application may commit offsets while that thread
+                // sleeps.
                 self.heartbeat_at = self.heartbeat_at.max(now + self.settings.retry_backoff);
             }
             Err(_) => self.not_before = now + self.settings.retry_backoff,
@@ -363,8 +365,8 @@ impl Membership {
         request
     }
 
-    /// Returns whether auto-commit is bound to fail. This is the case if the consumer does not know its coordinator,
-    /// and runs a Kafka release in which auto-commit never sends FindCoordinator.
+    /// Returns whether auto-commit is certain to fail. This is the case if the consumer uses manual assignment, does
+    /// not know its coordinator, and runs a Kafka release in which auto-commit never sends FindCoordinator.
     pub fn never_commits(&self) -> bool {
         let rule = self.era.rules.lone_coordinator;
         self.is_alone && self.coordinator.is_none() && !rule.looks(false)

@@ -9,8 +9,8 @@
 //! 3. Fetched records are returned, up to `max.poll.records`. The next fetches are sent first (`pollForFetches`).
 //! 4. If there are no records, the loop waits for a response, for the `poll` timeout, or for its next timer. The wait
 //!    is computed as in the client's release (rule `poll-while-joining`). From 2.5.0 to 2.6.0 the wait can be zero, and
-//!    the loop *spins*. Such iterations change nothing, so the simulator merges and counts them (rule 9 of
-//!    [`crate::node`]); `Application::polls` counts the application's calls.
+//!    the loop *spins*. Such iterations change nothing, so the simulator merges and counts them (see the busy loop in
+//!    item 9 of [`crate::node`]). `Application::polls` counts the application's calls to `poll`.
 //!
 //! The heartbeat thread sends heartbeats, and leaves the group if the application does not poll for
 //! `max.poll.interval.ms`.
@@ -343,7 +343,8 @@ impl Consumer {
             given += count;
             assigned.state = FetchState::Fetching(next);
             has_moved = true;
-            // The application does not process the transaction markers and aborted records between the batches.
+            // Pass only the offsets inside each batch to the application. The gaps between the batches hold transaction
+            // markers and aborted records, which the application does not process.
             for header in batches.iter().map(|batch| &batch.header) {
                 let (from, to) =
                     (position.offset.max(header.base_offset), next.offset.min(header.next_offset()));

@@ -54,7 +54,7 @@ pub fn newest_version(era: &Era) -> i16 {
     *era.release.look_up(VERSIONS).expect("the table has an entry for the first release")
 }
 
-/// Encodes a subscription as the member's release does.
+/// Encodes a subscription in the format of the member's Kafka release.
 pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
     let version = newest_version(era);
     let mut topics = subscription.topics.clone();
@@ -97,12 +97,12 @@ pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malfo
     let owned = if version >= 1 { read_partitions(&mut reader)? } else { Vec::new() };
     let generation = if version >= 2 { Some(reader.int32()?) } else { None };
     let rack = if version >= 3 { reader.nullable_string()?.filter(|rack| !rack.is_empty()) } else { None };
-    // -1 is "no generation" on the wire.
+    // In the encoded subscription, -1 means that there is no generation.
     let generation = generation.filter(|generation| *generation >= 0);
     Ok(Subscription { topics, user_data, owned, generation, instance: None, rack })
 }
 
-/// Encodes an assignment in protocol version `version`, as the leader's release does.
+/// Encodes an assignment in protocol version `version`, in the format of the group leader's Kafka release.
 pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) -> Bytes {
     let mut writer = Writer::versioned(version);
     let by_topic = if order(era) == Order::AsNamed { as_named(partitions) } else { by_map(partitions, era) };

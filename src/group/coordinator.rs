@@ -40,7 +40,8 @@ pub(super) enum OnAppend {
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },
     /// Nothing happens when the append completes. Used for the record of an empty group, and for tombstones.
     Nothing,
-    /// Responds to a static member that rejoined with a new member id. If the append failed, restores the old id.
+    /// When the append completes, the coordinator responds to a static member that rejoined with a new member id. If
+    /// the append failed, the coordinator restores the old member id.
     StaticRejoin(StaticRejoin),
     /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit. The field
     /// `refused` lists the partitions of the request that were rejected, each with its error.
@@ -75,8 +76,8 @@ pub struct GroupCoordinator {
     pub(super) writes: WriteQueue<(Name, OnAppend)>,
 }
 
-/// The coordinator's state and the simulator's services that a consumer group needs while it handles one request or
-/// timer.
+/// What a consumer group needs while it handles one request or timer: parts of the coordinator's state, and access to
+/// the simulation (`Env`).
 pub(super) struct GroupContext<'a, 'e> {
     pub config: &'a BrokerConfig,
     pub era: &'a Era,

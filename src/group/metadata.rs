@@ -76,7 +76,8 @@ impl Member {
         known.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
     }
 
-    /// Returns whether the member waits for a JoinGroup or SyncGroup response, and so is kept when its session expires.
+    /// Returns whether the member is waiting for a JoinGroup or SyncGroup response. Such a member stays in the group
+    /// even if its session expires.
     pub fn is_waiting(&self) -> bool {
         !self.is_new && (self.joins.is_some() || self.syncs.is_some())
     }
@@ -121,7 +122,7 @@ pub struct CommittedRecord {
     pub committed: OffsetAndMetadata,
 }
 
-/// The number of recent changes to committed offsets that a group keeps a list of. While a broker handles one event, it
+/// The maximum length of a group's list of recent changes to committed offsets. While a broker handles one event, it
 /// usually makes fewer changes than this limit.
 const RECENT: usize = 64;
 

@@ -98,7 +98,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Validates the group and the member of a commit. Creates an empty group for a simple consumer's commit if needed.
+    /// Validates the group and the member of an offset commit. If the group does not exist and the commit comes from a
+    /// simple consumer (one without group membership), creates an empty group.
     fn accept_commit(&mut self, request: &OffsetCommitRequest, env: &mut Env<'_>) -> Result<(), KafkaError> {
         // OffsetCommit accepts an empty group id, for compatibility with old clients.
         if !fits_string_field(&request.group) {

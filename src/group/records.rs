@@ -29,11 +29,11 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The schema version of the offset commit value that each Kafka release writes. Each entry applies from its release
-/// on.
+/// The schema version that each Kafka release uses to write the offset commit value. Each entry applies from the
+/// release that it names until the next entry.
 pub const OFFSET_VERSIONS: &[(Release, i16)] = &[(Release::FIRST, 1), (Release::new(2, 1, 0), 3)];
-/// The schema version of the group metadata value that each Kafka release writes. Each entry applies from its release
-/// on.
+/// The schema version that each Kafka release uses to write the group metadata value. Each entry applies from the
+/// release that it names until the next entry.
 pub const GROUP_VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 1), (Release::new(2, 1, 0), 2), (Release::new(2, 3, 0), 3)];
 

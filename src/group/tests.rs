@@ -170,7 +170,8 @@ impl Bench {
         }
     }
 
-    /// Joins as a new member, and joins again after MEMBER_ID_REQUIRED. Returns the id from that error response.
+    /// Joins the group as a new member. If the coordinator responds with MEMBER_ID_REQUIRED, joins again with the
+    /// member id from that response, and returns the id.
     fn join_new(&mut self, client: &str) -> Option<Arc<str>> {
         self.ask(join("", client));
         let refused =

@@ -24,7 +24,8 @@ use crate::messages::txn_offset_commit::{
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 
-/// Whether a commit with an unknown `group.instance.id` is treated as a commit from an unknown member (PR 9958).
+/// Whether an offset commit with an unknown `group.instance.id` is treated as a commit from an unknown member (Kafka
+/// pull request 9958).
 const INSTANCE_NAMES_MEMBER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
 /// A transactional offset commit whose append has not completed.

@@ -2,8 +2,8 @@
 //!
 //! 1. A new batch goes to the back of its partition's queue.
 //! 2. A batch may be *drained* when it is first in its queue, its back-off is over, and its partition is not muted.
-//! 3. A batch that is retried goes to the *front*. With several requests in flight, a later batch may already have been
-//!    appended. Only idempotence prevents this reordering (`sequences.rs`).
+//! 3. A batch that is retried goes to the *front*. With several requests in flight, the leader may already have
+//!    appended a later batch to its log. Only idempotence prevents this reordering (`sequences.rs`).
 //! 4. With one in-flight request per connection, a partition is muted while one of its batches is in flight, so that no
 //!    later batch overtakes it, even through a different broker (KAFKA-3197).
 //! 5. A batch that has waited too long *expires*. From 2.1 on, it expires `delivery.timeout.ms` after its creation,
@@ -109,7 +109,7 @@ impl Accumulator {
         }
     }
 
-    /// Returns the queue of a partition and marks it as non-empty. The caller must add a batch.
+    /// Returns the queue of a partition, and marks the queue as non-empty. The caller must add a batch to it.
     fn fill(&mut self, partition: TopicPartition) -> &mut Queue {
         let queue = self.queues.get_or_insert_with(partition, Queue::default);
         if queue.batches.is_empty()
@@ -126,7 +126,7 @@ impl Accumulator {
         self.filled.iter().filter_map(queue)
     }
 
-    /// Removes the partitions whose queue has become empty from `filled`.
+    /// Updates the list `filled` by removing the partitions whose queue has become empty.
     fn forget_empty(&mut self) {
         let queues = &self.queues;
         self.filled.retain(|partition| queues.get(*partition).is_some_and(|queue| !queue.batches.is_empty()));

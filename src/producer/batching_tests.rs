@@ -15,7 +15,8 @@ fn counts(sent: &Sent) -> Vec<(i32, u64)> {
     request.partitions.iter().map(|(partition, records)| (partition.partition, records.count())).collect()
 }
 
-/// Returns a producer that knows the partition leaders, has waited for `linger.ms`, and has then sent one record.
+/// Returns a test producer that knows the partition leaders. It has already sent one record, after waiting for
+/// `linger.ms`.
 fn lingering(settings: &[(&str, &str)]) -> ProducerBench {
     let mut bench = producer("2.8", settings);
     send(&mut bench, 0, 0);

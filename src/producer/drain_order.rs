@@ -56,8 +56,8 @@ impl Producer {
         self.drain_order.places.insert(rule.is_per_broker().then_some(node), next);
     }
 
-    /// Records which leader a batch was sent to when it failed. If the partition's leader later changes, the batch's
-    /// back-off can end early.
+    /// Records the leader to which a failed batch had been sent. If the partition's leader later changes, the batch's
+    /// retry back-off can end early.
     pub(super) fn watch_leader(&mut self, partition: TopicPartition, broker: BrokerId) {
         if self.client.rules().retry_at_new_leader.ends_back_off() {
             let leader = self.client.metadata.leader(partition).filter(|leader| leader.broker == broker);

@@ -281,7 +281,8 @@ impl Producer {
         blocked.gives_up_at.max(self.resumed_at + self.config.max_block)
     }
 
-    /// Whether `send()` would never return for these records (rule `empty-batch-size`).
+    /// Whether `send()` would hang forever for these records. In some Kafka releases this happens with `batch.size=0`
+    /// (rule `empty-batch-size`).
     fn never_returns(&self, to: TopicPartition, records: &[ProducerRecord]) -> bool {
         let hangs = self.empty_batch_size.never_returns(self.config.batch_size);
         hangs && self.partitioner.is_free(to, records[0].key.as_deref())

@@ -7,8 +7,9 @@
 //! 3. The compressed size is estimated from earlier batches of the same topic ([`CompressionRatios`]), so that a batch
 //!    holds about `batch.size` compressed bytes.
 //!
-//! Left out: before 0.11 Kafka keeps one estimate for all topics, and averages it differently (KAFKA-3995). Up to 2.4
-//! the estimate can fall below the observed ratio (KAFKA-9700).
+//! Left out:
+//! - Before 0.11, Kafka keeps one estimate for all topics, and averages it differently (KAFKA-3995).
+//! - Up to 2.4, Kafka's estimate can fall below the observed ratio (KAFKA-9700).
 
 use super::batches::{record_size, record_size_at_most};
 use crate::command::ProducerRecord;

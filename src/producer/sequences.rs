@@ -62,7 +62,7 @@ pub(super) struct Sequences {
 /// The producer's progress in obtaining a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ProducerId {
-    /// The producer has no producer id, and does not request one before this time.
+    /// The producer has no producer id. The value is the earliest time at which it may request one.
     None(Time),
     /// This InitProducerId request is in flight.
     Asked(CallId),
@@ -418,7 +418,8 @@ impl Producer {
         }
     }
 
-    /// Updates the sequence state after a batch has expired. If the batch was retried, it may be in the log.
+    /// Updates the sequence state after a batch has expired. An expired batch that was already sent may be in the
+    /// leader's log.
     pub(super) fn on_batch_expired(&mut self, batch: &ProducerBatch, env: &mut Env<'_>) {
         let Some(sequences) = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch)) else {
             return;

@@ -41,7 +41,8 @@ pub(super) enum PendingResponse {
     Add(Requester, requests::Adds),
     /// The response to EndTxn.
     End(Requester),
-    /// The response to an InitProducerId that found the previous producer's transaction open. The client must retry.
+    /// The response to an InitProducerId request that arrived while the previous producer's transaction was still open.
+    /// The client must retry the request.
     Successor(Requester),
     /// No request waits for the append.
     NoResponse,
@@ -142,7 +143,8 @@ impl TransactionCoordinator {
         self.writes.has_unsent()
     }
 
-    /// Returns a new ticket: a number that matches a later result to the operation that waits for it.
+    /// Returns a new ticket. A ticket is a number that identifies an asynchronous operation, so that the operation's
+    /// result can be matched to it later.
     pub(super) fn ticket(&mut self) -> u64 {
         self.writes.next_ticket()
     }
@@ -205,7 +207,7 @@ impl TransactionCoordinator {
         let version = i16::from(self.transaction_version > 0);
         let record = next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version));
         let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
-        // The append to the transaction log times out after the transaction timeout.
+        // The timeout for the append to the transaction log is the transaction's own timeout.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
         let write = Store {
             ticket,

@@ -27,9 +27,9 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
 /// How long it takes to load a `__transaction_state` partition. Kafka loads on a separate thread, and must connect to
-/// other brokers before it sends transaction markers. That takes long enough for the other brokers to learn of the
-/// leader election that caused the loading. The leader epochs of markers in recordings of real clusters show this
-/// order.
+/// other brokers before it sends transaction markers. By then, the other brokers have learned of the leader election
+/// that caused the loading. Recordings of real clusters confirm this: the leader epochs of the markers show that the
+/// other brokers already knew of the election.
 const LOADING: Micros = Micros::from_millis(5);
 
 impl TransactionCoordinator {

@@ -28,8 +28,8 @@ const WRITES_ADJACENT_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Rele
 pub struct TransitMetadata {
     /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// The producer epoch before the latest bump, if the producer was using that epoch. The coordinator accepts a
-    /// retried request that still carries this previous epoch.
+    /// The producer epoch before the latest epoch bump. It is set only if the producer was using that epoch. The
+    /// coordinator accepts a retried request that still carries this previous epoch.
     pub last_epoch: i16,
     /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
@@ -380,7 +380,8 @@ impl TransactionMetadata {
         }))
     }
 
-    /// Computes the transition to CompleteCommit or CompleteAbort, for when all markers are written.
+    /// Computes the transition to CompleteCommit or CompleteAbort. This transition happens once all transaction markers
+    /// are written.
     pub fn complete(&self, now: Timestamp) -> TransitMetadata {
         let is_commit = self.now.state == TransactionState::PrepareCommit;
         let state =

@@ -38,8 +38,8 @@ pub(crate) struct ProducerIds {
     was_empty: bool,
     /// When the outstanding request for a block of producer ids was sent to ZooKeeper or the controller.
     requested_at: Option<Time>,
-    /// The last time at which a producer id was requested, or at which the result of allocating a block of ids arrived,
-    /// whichever is later.
+    /// The time of the latest event of either kind: a request for a producer id, or the arrival of the result of
+    /// allocating a block of ids.
     last_event_at: Time,
     /// The results of producer id allocations that the transaction coordinator has not collected yet. Each result is a
     /// producer id or an error, and is paired with the number of its allocation request.

@@ -73,7 +73,8 @@ impl TransactionLogValue {
         self.write_in(version, HashOrder::Java)
     }
 
-    /// Serializes the transaction log value, with its partitions in the hash order that a given release uses.
+    /// Serializes the transaction log value. The partitions are written in the iteration order of the hash set that a
+    /// given Kafka release uses.
     pub fn write_in(&self, version: i16, order: HashOrder) -> Bytes {
         // The record's version number precedes its fields, and is never a varint.
         let mut writer = if version > 0 { Writer::flexible() } else { Writer::default() };

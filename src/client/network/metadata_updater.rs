@@ -52,7 +52,7 @@ impl NetworkClient {
         self.connections.iter().any(|connection| connection.is_open() && self.is_for_data(&connection.route))
     }
 
-    /// Whether a route is the data connection to a known broker, and not a coordinator connection.
+    /// Whether a `Route` refers to the data connection to a known broker, as opposed to a coordinator connection.
     pub(super) fn is_for_data(&self, route: &Route) -> bool {
         route.channel == Channel::Data && self.metadata.nodes().contains(&route.node)
     }
@@ -70,8 +70,8 @@ impl NetworkClient {
             self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
         };
         let all = || (0..self.connections.len()).filter(known);
-        // Ranks the connections, lowest first: by the number of in-flight requests if connected, otherwise by the time
-        // of the last connection attempt.
+        // Rank the connections, where a lower value is better. Established connections are ranked by their number of
+        // in-flight requests. Other connections are ranked by the time of the last connection attempt.
         let ready = |index: &usize| {
             let connection = &self.connections[*index];
             connection.can_send(max_in_flight).then_some(connection.in_flight.len() as u64)

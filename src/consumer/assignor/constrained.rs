@@ -3,8 +3,8 @@
 //!
 //! Every member gets the minimum quota of partitions, or one more. From 3.0 on (KAFKA-12464):
 //!
-//! 1. Each member keeps its partitions up to the minimum quota. Only as many members as there are remaining partitions
-//!    keep one more.
+//! 1. Each member keeps its partitions up to the minimum quota. If dividing the partitions among the members leaves a
+//!    remainder of N, at most N members keep one extra partition.
 //! 2. Unassigned partitions go round-robin to the members below their quota, preferring members in a rack with a
 //!    replica (from 3.5 on, KIP-881).
 //!
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The partitions that the members claim to own.
 pub(super) struct Claimed<'a> {
-    /// The partitions that each member validly owns.
+    /// For each member, the partitions for which the assignor accepts the member's ownership claim.
     pub(super) owned: Assigned<'a>,
     /// The partitions that several members claim to own in the same generation. The assignor treats them as having no
     /// owner.

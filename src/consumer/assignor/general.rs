@@ -176,8 +176,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         self.group.count(partition.topic).is_some_and(|count| partition.partition < count)
     }
 
-    /// Leaves each member with those of its current partitions that it is still allowed to own. Returns the unassigned
-    /// partitions, in order.
+    /// Removes from each member the partitions that it is no longer allowed to own. Returns the unassigned partitions,
+    /// in order.
     fn keep_claims(&mut self, sorted: &[TopicPartition]) -> Vec<TopicPartition> {
         let rule = self.group.era.rules.sticky_assignor;
         let by_partition = rule.maps_partitions();

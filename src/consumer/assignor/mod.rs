@@ -95,7 +95,8 @@ pub struct AssignorState {
     assigned: Option<Vec<TopicPartition>>,
     /// The generation of the last assignment.
     generation: i32,
-    /// The highest generation that any member has reported in a rebalance in which this member was the group leader.
+    /// The highest generation that any member has reported. Only the rebalances in which this member was the group
+    /// leader count.
     max_generation: i32,
 }
 

@@ -1,5 +1,6 @@
-//! The partitions that a sticky assignor has moved between members so far (`PartitionMovements`). If a move would swap
-//! two partitions of a topic between two members, the earlier move is undone instead.
+//! The partitions that a sticky assignor has moved between members so far (`PartitionMovements`). Suppose that a
+//! partition has moved from member A to member B, and another partition of the same topic is about to move from B to A.
+//! The assignor then moves the first partition back instead.
 
 use super::Thrown;
 use super::java_map::{JavaHash, JavaMap, JavaSet};

@@ -25,7 +25,8 @@ pub(super) struct RackInfo<'a> {
 }
 
 impl<'a> RackInfo<'a> {
-    /// Collects the racks of a group. The result is empty in releases whose sticky assignor ignores racks.
+    /// Collects the racks of a group's members and partitions. The result is empty in releases whose sticky assignor
+    /// ignores racks.
     pub(super) fn new(group: &Group<'a>) -> RackInfo<'a> {
         if !group.era.rules.sticky_assignor.knows_racks() {
             return RackInfo::default();

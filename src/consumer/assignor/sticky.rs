@@ -155,9 +155,9 @@ fn claims_by_generation<'a>(
     (current, previous)
 }
 
-/// Returns the partitions that each member owns, and a set of members (`allSubscriptionsEqual`). The members are
-/// examined in order, and the set stops before the first member whose subscription differs. If all subscriptions are
-/// equal, the set has every member.
+/// Returns the partitions that each member owns, and the leading members that have equal subscriptions
+/// (`allSubscriptionsEqual`). These are all members up to, but not including, the first member whose subscription
+/// differs. If all subscriptions are equal, every member is included.
 ///
 /// Releases differ in how they treat ownership claims from older generations, and in how they treat partitions that
 /// several members claim.

@@ -1,4 +1,5 @@
-//! Tests of the assignors in the cases that the scenarios use. Other tests compare the assignors with Kafka's.
+//! Tests of the assignors, for the cases that occur in the simulator's scenario files. Other tests compare the
+//! assignors with Kafka's assignors.
 
 use super::*;
 

@@ -42,7 +42,8 @@ impl Membership {
         self.topics_differ = now != *assignment_snapshot;
     }
 
-    /// Runs the selected assignor on the leader, and returns each member's encoded assignment (`performAssignment`).
+    /// Runs the selected assignor on the group leader, and returns each member's encoded assignment
+    /// (`performAssignment`).
     pub(super) fn perform_assignment(
         &mut self,
         members: &[JoinedMember],

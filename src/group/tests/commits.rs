@@ -1,4 +1,4 @@
-//! Tests of which offset commits the coordinator accepts.
+//! Tests that check which offset commits the group coordinator accepts.
 
 use super::*;
 

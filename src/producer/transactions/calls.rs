@@ -24,7 +24,7 @@ pub(super) type Outcome = Result<(), ClientError>;
 /// within a producer.
 pub(super) type Operation = u32;
 
-/// A producer call that the application makes once its previous call has returned.
+/// A call to the producer that is queued until the application's previous call has returned.
 #[derive(Clone, Debug)]
 enum Action {
     Send(SendId, TopicPartition, Vec<ProducerRecord>),

@@ -8,8 +8,9 @@
 //!    becomes part of the next transaction. The producer skips the bump if the application had already started to
 //!    abort. With `transaction.version` 2, every transaction gets a new epoch anyway.
 //!
-//! Left out: up to 2.6 the batches of an aborted transaction fail with a plain KafkaException. A CommitFailedException
-//! is reported as the coordinator's error code.
+//! Left out:
+//! - Up to 2.6, Kafka fails the batches of an aborted transaction with a plain KafkaException.
+//! - Where Kafka throws a CommitFailedException, the simulator reports the coordinator's error code.
 
 use super::{Producer, State, Transactions};
 use crate::command::ClientError;
@@ -162,7 +163,8 @@ impl Producer {
         self.fail_transaction(verdict, error, Some(Decided::by(rule)), env);
     }
 
-    /// Fails the batches that the producer is never going to send.
+    /// Fails the batches that the producer will never send, because it is in an error state or is aborting its
+    /// transaction.
     pub(super) fn fail_batches(&mut self, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
         let error = transactions.error;

@@ -292,7 +292,8 @@ impl Producer {
             self.run_application(env);
             let may_send = self.send_next_request(env);
             if !self.application_can_run() {
-                // The application may have sent to a topic that has no metadata yet.
+                // Update the metadata, because the application may have sent a record to a topic whose metadata the
+                // producer does not have yet.
                 self.client.maybe_update_metadata(env);
                 return may_send;
             }

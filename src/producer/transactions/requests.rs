@@ -1,8 +1,8 @@
 //! A transactional producer's requests to its coordinators, sent one at a time (`TxnRequestHandler`, and the part of
 //! `Sender` that sends them).
 //!
-//! 1. The priority order is FindCoordinator, InitProducerId, partitions and offsets, EndTxn, and InitProducerId for an
-//!    epoch bump.
+//! 1. Requests are sent in this order of priority: FindCoordinator; InitProducerId; the requests that add partitions or
+//!    offsets to the transaction; EndTxn; and InitProducerId for an epoch bump.
 //! 2. If the coordinator is unknown, the producer sends FindCoordinator and then retries the original request.
 //! 3. A retry waits for `retry.backoff.ms`, or for 20 ms if the coordinator is still completing the previous
 //!    transaction. Nothing else is sent during the back-off, because Kafka's sender thread sleeps.
@@ -44,7 +44,7 @@ pub(super) enum RequestBody {
     Init { bumps_epoch: bool },
     /// AddPartitionsToTxn for these partitions.
     AddPartitions(Vec<TopicPartition>),
-    /// AddOffsetsToTxn for this group. TxnOffsetCommit with these offsets follows.
+    /// An AddOffsetsToTxn request for this group. The producer then sends these offsets in a TxnOffsetCommit request.
     AddOffsets(ConsumerGroupMetadata, Vec<OffsetCommitPartition>),
     /// TxnOffsetCommit with these offsets.
     CommitOffsets(ConsumerGroupMetadata, Vec<OffsetCommitPartition>),

@@ -39,7 +39,7 @@ fn call_results(bench: &mut ProducerBench) -> Vec<(TransactionCall, Result<(), C
     call_results.collect()
 }
 
-/// Responds to FindCoordinator with `node`, and advances time past the retry back-off.
+/// Responds to FindCoordinator with `node` as the coordinator, and advances time past the retry back-off.
 fn find(bench: &mut ProducerBench, node: i32) {
     let sent = bench.take(ApiKey::FindCoordinator);
     bench.answer(&sent, FindCoordinatorResponse { coordinator: Ok(broker(node)) });
@@ -78,7 +78,8 @@ fn initialize(bench: &mut ProducerBench) {
     assert_eq!(call_results(bench), [(TransactionCall::Init, Ok(()))]);
 }
 
-/// Returns a producer in a transaction that has added partition 0 and sent one record to it.
+/// Returns a test producer with an open transaction. The producer has added partition 0 to the transaction, and has
+/// sent one record to that partition.
 fn in_transaction(release: &str) -> ProducerBench {
     in_transaction_with(release, AT_ONCE)
 }
@@ -313,8 +314,8 @@ fn offsets_alone_make_a_transaction() {
         let calls = [TransactionCall::Begin, TransactionCall::SendOffsets, TransactionCall::Commit];
         assert_eq!(call_results(&mut bench), calls.map(|call| (call, Ok(()))), "{release}");
     }
-    // When the consumer whose offsets the producer commits is no longer a group member, the producer can only abort the
-    // transaction.
+    // The producer commits offsets on behalf of a consumer. If that consumer is no longer a group member, the producer
+    // has to abort the transaction.
     let mut bench = producer("2.8", &[ID]);
     initialize(&mut bench);
     call(&mut bench, TransactionCommand::Begin);
