@@ -30,9 +30,9 @@ pub enum Commits {
     /// The application calls `commitSync` before it processes the records. Records that are unprocessed at a crash are
     /// never processed.
     BeforeWork,
-    /// The application calls `commitSync` after it has processed the records. Records that are uncommitted at a crash
-    /// are processed again. With worker threads, the application commits after each `poll` if more records have been
-    /// processed.
+    /// The application calls `commitSync` after it has processed the records. After a crash, records whose offsets were
+    /// not committed are processed again. If the application uses worker threads, it commits after each `poll`,
+    /// provided that the workers have processed more records.
     AfterWork,
     /// The application calls `commitAsync` after it has processed the records.
     AfterWorkAsync,

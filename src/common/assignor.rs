@@ -20,7 +20,7 @@ pub enum Assignor {
     Custom(CustomAssignor),
 }
 
-/// A custom assignor that a scenario defines as data.
+/// A custom partition assignor that is described in a scenario file, instead of being implemented in code.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CustomAssignor {
     /// The assignor's protocol name in JoinGroup.

@@ -2,8 +2,8 @@
 
 use crate::ids::CallId;
 
-/// A component of a broker that sends requests. Its number is part of each [`CallId`], so that the broker can pass a
-/// response to the component that sent the request.
+/// A broker component that sends requests. The component's number is part of each request id ([`CallId`]), so that the
+/// broker can pass a response to the component that sent the request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Component {
     /// The ZooKeeper client.

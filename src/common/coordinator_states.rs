@@ -66,6 +66,7 @@ pub enum Reason {
     NeverSynced,
     /// The assignment could not be written to `__consumer_offsets`.
     NotStored,
-    /// The session of a member that was already removed has expired (rule `late-member`).
+    /// The session timeout has expired for a member that the coordinator had already removed from the group (rule
+    /// `late-member`).
     PutOut,
 }

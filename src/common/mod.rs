@@ -1,8 +1,9 @@
 //! Types that the base modules (messages, reported events, commands, settings, release rules) share with the modules
 //! that implement brokers, controllers and clients.
 //!
-//! These types are defined here so that the base layer imports nothing from a process. Each public type is re-exported
-//! by the module of the process that it belongs to, and that is its public path.
+//! These types are defined here so that the base modules do not have to import from the broker, controller or client
+//! modules. Each public type is re-exported by the module that it belongs to, and other crates use the type through
+//! that re-export.
 
 mod application;
 mod assignor;

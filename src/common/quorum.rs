@@ -38,15 +38,16 @@ impl Voter {
     }
 }
 
-/// The settings of a quorum, `controller.quorum.*`. The defaults are the same in all releases; the settings of a node
-/// override them ([`crate::config::QuorumTimeouts`]).
+/// The settings of a KRaft quorum, `controller.quorum.*`. The defaults are the same in all Kafka releases. A node's own
+/// settings override the defaults ([`crate::config::QuorumTimeouts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumConfig {
-    /// The quorum setting `controller.quorum.voters`. With `kraft.version` 1 the metadata log defines the voters. This
-    /// field then holds `controller.quorum.bootstrap.servers`, which is used only to discover the leader.
+    /// The voters from the setting `controller.quorum.voters`. With `kraft.version` 1, the metadata log defines the
+    /// voters instead. In that case this field holds `controller.quorum.bootstrap.servers`, which is used only to
+    /// discover the leader.
     pub voters: Vec<Voter>,
-    /// The quorum setting `controller.quorum.election.timeout.ms`. Each timeout is chosen at random between one and two
-    /// times this value.
+    /// The quorum setting `controller.quorum.election.timeout.ms`. Each actual election timeout is a random duration
+    /// between this value and twice this value.
     pub election_timeout: Micros,
     /// The quorum setting `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Micros,

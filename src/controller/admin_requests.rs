@@ -29,8 +29,8 @@ use crate::messages::{Request, Response};
 pub(super) enum AdminStep {
     /// Start to handle the admin request.
     Begin(Request),
-    /// Check the result of the leader election for these partitions. The second field is the first error that occurred
-    /// for the request before the election, if any.
+    /// Check the result of the leader election for these partitions. If handling the admin request had already produced
+    /// errors before the election, the second field holds the first of those errors.
     Elected(Vec<TopicPartition>, Option<OperatorError>),
     /// Send the response to the admin request.
     Answer(Response),
@@ -105,8 +105,8 @@ impl KafkaController {
                 Some(moving) => {
                     let mut origin = moving.replicas.clone();
                     origin.retain(|replica| !moving.adding.contains(replica));
-                    // Remove the cancelled reassignment from its znode first, so that no later controller resumes it
-                    // (`processApiPartitionReassignment`).
+                    // First remove the cancelled reassignment from `/admin/reassign_partitions`, so that no later
+                    // controller resumes the reassignment (`processApiPartitionReassignment`).
                     steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
                     steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, origin)));
                 }

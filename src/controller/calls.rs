@@ -33,12 +33,13 @@ impl Submit for Session {
     }
 }
 
-/// The resources that the controller borrows while it handles one input: its ZooKeeper client and the node's
-/// environment.
+/// The resources that the controller borrows while it handles one input, such as a request or a timer: the ZooKeeper
+/// client, and the node's interface to the simulator (`Env`).
 pub(super) struct Work<'a, 'e> {
     /// The ZooKeeper client.
     pub zk: &'a mut dyn Submit,
-    /// The node's access to the simulation: the current time, its outgoing effects, and diagnostic events.
+    /// The node's interface to the simulator. It provides the current time, and collects the node's outputs, such as
+    /// messages and diagnostic events.
     pub env: &'a mut Env<'e>,
 }
 
@@ -95,8 +96,8 @@ impl PendingCall {
         PendingCall { submissions: vec![Submission::new(Form::Together, ops, w)], then }
     }
 
-    /// Submits ZooKeeper writes. If `guard`, a check of the controller epoch, is given, each write is sent in a multi
-    /// together with that check.
+    /// Submits ZooKeeper writes. The optional argument `guard` is an operation that checks the controller epoch. If it
+    /// is given, each write is sent together with that check in an atomic ZooKeeper multi request.
     pub fn writes(ops: Vec<Op>, guard: Option<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         let Some(guard) = guard else {
             return PendingCall::one_by_one(ops, then, w);

@@ -28,7 +28,7 @@ enum Link {
     Closed,
     /// The controller is connecting to the broker. Holds the time at which the attempt times out.
     Opening(Time),
-    /// The controller is connected to a broker of this Kafka release, and has no request in flight.
+    /// The controller is connected to the broker and has no request in flight. The value is the broker's Kafka release.
     Ready(Era),
     /// The controller is connected, and the first queued request is in flight. Holds the time at which the request
     /// times out.
@@ -110,7 +110,7 @@ impl Channels {
         channel.link = match (event, &channel.link) {
             (ChannelEvent::Connected { peer, .. }, _) => Link::Ready(peer),
             (ChannelEvent::Accepted, _) => return,
-            // The in-flight request has already failed with `Disconnected`, which started the backoff.
+            // The controller is already backing off, because its in-flight request has failed with `Disconnected`.
             (ChannelEvent::Disconnected, Link::BackingOff(until)) => Link::BackingOff(*until),
             (ChannelEvent::Failed | ChannelEvent::Disconnected, _) if channel.queue.is_empty() => {
                 Link::Closed

@@ -189,8 +189,8 @@ fn a_controller_whose_session_expires_is_replaced_and_resigns() {
 
 #[test]
 fn controller_and_leader_die_together() {
-    // Each row has a Kafka release and two partition states that were observed on real clusters: one for the partition
-    // that broker 1 led, and one for the partition that broker 1 followed.
+    // Each test case has a Kafka release and two partition states that were observed on real clusters. The first state
+    // is for the partition that broker 1 led. The second is for the partition of which broker 1 was a follower.
     for (era, led, followed) in [
         ("0.10.2", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),
         ("1.1", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),

@@ -19,7 +19,7 @@ pub(super) struct LiveBroker {
     pub node: NodeId,
     /// The broker's rack, if it has one.
     pub rack: Option<Arc<str>>,
-    /// The broker epoch of its current registration.
+    /// The broker epoch of the broker's current registration in ZooKeeper.
     pub epoch: BrokerEpoch,
 }
 
@@ -58,8 +58,9 @@ pub(super) struct ControllerContext {
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// The replica assignment of each partition.
     pub assignments: BTreeMap<TopicPartition, ReplicaAssignment>,
-    /// For each partition that is being reassigned, an outdated leader epoch. UpdateMetadata requests carry this epoch
-    /// instead of the partition's latest leader epoch (rule `moving-epoch`).
+    /// For each partition that is being reassigned, the leader epoch that it had before the reassignment. Up to Kafka
+    /// 2.3, UpdateMetadata requests carry this outdated epoch instead of the partition's latest leader epoch (rule
+    /// `moving-epoch`).
     pub metadata_epochs: BTreeMap<TopicPartition, LeaderEpoch>,
     /// The leader and ISR of each partition. A partition without an entry has never had a leader.
     pub leadership: BTreeMap<TopicPartition, Leadership>,
@@ -139,7 +140,7 @@ impl ControllerContext {
         partitions.iter().flat_map(replicas).collect()
     }
 
-    /// Every replica, in order of partition.
+    /// Returns all replicas of all partitions, ordered by partition.
     pub fn all_replicas(&self) -> Vec<PartitionAndReplica> {
         let partitions: Vec<TopicPartition> = self.assignments.keys().copied().collect();
         self.replicas_of(&partitions)

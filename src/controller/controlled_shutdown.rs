@@ -28,7 +28,7 @@ use crate::rules::broker_epoch;
 pub(super) enum ShutdownStep {
     /// Validate the request and move the broker's leaderships to other brokers.
     Begin(ControlledShutdownRequest),
-    /// Send the broker StopReplica for these partitions.
+    /// Send a StopReplica request for these partitions to the broker that is shutting down.
     StopReplicas(BrokerId, Vec<TopicPartition>),
     /// Send the ControlledShutdown response.
     Answer(BrokerId),

@@ -71,7 +71,8 @@ pub(super) enum Elected {
 }
 
 impl Strategy {
-    /// Returns the reason that diagnostic events give for a leadership change made with this election strategy.
+    /// Returns the reason for a leader change that this election strategy makes. The reason is shown in diagnostic
+    /// events.
     pub fn reason(self) -> LeadershipReason {
         match self {
             Strategy::Offline => LeadershipReason::Offline,
@@ -82,8 +83,8 @@ impl Strategy {
         }
     }
 
-    /// Returns whether the election depends on the topic's `unclean.leader.election.enable`, which can happen only when
-    /// no ISR member is online.
+    /// Returns whether the result of the election depends on the topic's `unclean.leader.election.enable`. The setting
+    /// can matter only when no ISR member is online.
     pub fn asks_for_unclean_setting(self, isr: &[BrokerId], online: &[BrokerId]) -> bool {
         self == Strategy::Offline && !isr.iter().any(|member| online.contains(member))
     }

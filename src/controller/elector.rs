@@ -1,11 +1,11 @@
 //! Controller election (`elect`, `maybeResign`, `onControllerResignation`; `ZookeeperLeaderElector` in 0.10.2).
 //!
 //! 1. Read `/controller`, with a watch. An active controller that finds another broker's id there resigns.
-//! 2. If the znode does not exist, create it as an ephemeral znode and increment `/controller_epoch`. The cluster's
-//!    first controller also creates that znode. Up to 2.0 these are separate writes. From 2.1 they are one multi, so
-//!    that no broker holds `/controller` without the matching epoch (rule `controller-election`).
-//! 3. A broker that loses the election keeps watching. A broker that is notified of a new controller but finds none has
-//!    missed the deletion of the znode (rule `missed-deletion`).
+//! 2. If `/controller` does not exist, create it as an ephemeral znode and increment `/controller_epoch`. The cluster's
+//!    first controller also creates `/controller_epoch`. Up to 2.0 these are separate writes. From 2.1 they are one
+//!    atomic multi, so that no broker holds `/controller` without the matching epoch (rule `controller-election`).
+//! 3. A broker that loses the election keeps watching `/controller`. A broker may be notified that the znode has
+//!    changed, and then find that it does not exist. That broker has missed the deletion (rule `missed-deletion`).
 //! 4. The winner runs the controller failover ([`super::failover`]).
 //!
 //! A lost connection can hide a successful write, so a broker that finds its own id in `/controller` has also won.
@@ -24,20 +24,20 @@ use crate::zookeeper::znode::{CONTROLLER, CONTROLLER_EPOCH, ZnodeData};
 pub(super) enum ElectorStep {
     /// Read `/controller`, with a watch.
     Load {
-        /// Whether to run for controller if the znode does not exist.
+        /// Whether this broker tries to become the controller if `/controller` does not exist.
         then_run: bool,
     },
     /// Handle the result of reading `/controller`.
     Loaded {
-        /// Whether to run for controller if the znode does not exist.
+        /// Whether this broker tries to become the controller if `/controller` does not exist.
         then_run: bool,
     },
     /// Handle the result of creating `/controller` (up to 2.0).
     Registered,
     /// Creating `/controller` failed. Check which broker holds it.
     RegistrationFailed,
-    /// Increment the controller epoch. This broker has created `/controller` and then read the current epoch (up to
-    /// Kafka 2.0).
+    /// Increment the controller epoch. Up to Kafka 2.0, this step runs after the broker has created `/controller` and
+    /// has read the current epoch.
     EpochReadByHolder,
     /// Handle the result of incrementing `/controller_epoch` (up to 2.0).
     EpochRaised(ControllerEpoch),

@@ -66,7 +66,8 @@ pub(super) enum Event {
         /// The destination of the response.
         reply_to: ReplyTo,
     },
-    /// A broker's LeaderAndIsr response may change which of its replicas are in offline log directories.
+    /// A broker has responded to a LeaderAndIsr request. The response may show that some of the broker's replicas are
+    /// in offline log directories, or are online again.
     LeaderAndIsrResponseReceived {
         /// The broker that responded.
         broker: BrokerId,

@@ -40,13 +40,13 @@ const FIRST_REBALANCE: Micros = Micros::from_millis(5_000);
 pub(super) enum FailoverStep {
     /// Set the watches on the admin and notification znodes.
     Watch,
-    /// Delete the notification znodes that were left for the previous controller.
+    /// Delete the notification znodes that the previous controller did not process.
     Watched,
     /// List the registered brokers.
     ListBrokers,
     /// Read the znodes of the listed brokers.
     BrokersListed,
-    /// Cache the brokers that were read, and list the topics.
+    /// Cache the broker registrations that were read from ZooKeeper, and list the topics.
     BrokersRead(Vec<BrokerId>),
     /// Read the znodes of the listed topics.
     TopicsListed,
@@ -217,7 +217,7 @@ pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>
     (ids, reads)
 }
 
-/// Returns the brokers whose znodes still existed when they were read.
+/// Returns the live brokers: those brokers in `ids` whose znode still existed when the controller read it.
 pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> BTreeMap<BrokerId, LiveBroker> {
     let live = |(broker, read): (&BrokerId, _)| match calls::data(read) {
         Some((ZnodeData::Broker { node, rack, .. }, stat)) => {

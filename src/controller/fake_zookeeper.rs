@@ -14,7 +14,7 @@ pub(super) enum Delivery {
     Watch(WatchEvent),
 }
 
-/// A tree of znodes with one session, the controller's.
+/// A fake ZooKeeper for tests: an in-memory tree of znodes whose only session belongs to the controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeZooKeeper {
     nodes: BTreeMap<String, (ZnodeData, Stat)>,

@@ -112,7 +112,7 @@ pub struct KafkaController {
     batch: RequestBatch,
     rebalance_at: Option<Time>,
 
-    /// The events that have not started yet.
+    /// The controller events that are queued and have not started yet.
     queue: VecDeque<Event>,
     /// The remaining steps of the running controller event, as a stack: the last element runs next.
     steps: Vec<Step>,
@@ -178,8 +178,8 @@ impl KafkaController {
     /// the controller's request ids (`CallId`), to distinguish them from the request ids of the broker's other
     /// components.
     pub fn new(config: &BrokerConfig, era: &Era, node: NodeId, part: u8) -> KafkaController {
-        // The node id is not needed: the controller reaches its own broker like any other, at the address in
-        // `/brokers/ids`.
+        // The controller does not need its node id. It connects to the broker that hosts it in the same way as to any
+        // other broker, at the address in `/brokers/ids`.
         let _ = node;
         let settings = Settings {
             unclean_leader_election: config.topic_defaults.unclean_leader_election,

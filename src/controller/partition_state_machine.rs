@@ -58,7 +58,7 @@ pub(super) enum PartitionStep {
     TriggerOnline(Option<Topic>),
     /// Choose the first leader and ISR of these new partitions.
     Initialize(Vec<TopicPartition>),
-    /// Create the next level of znodes for new partitions, now that their parent znodes exist.
+    /// Create the next level of znodes for new partitions. The parents of those znodes have already been created.
     ParentsCreated(Vec<LeaderAndIsrUpdate>, StateZnodes),
     /// Handle the results of creating the state znodes.
     Created(Vec<LeaderAndIsrUpdate>),
@@ -66,7 +66,7 @@ pub(super) enum PartitionStep {
     Elect(Vec<TopicPartition>, Strategy),
     /// Handle the partition states that were read for an election.
     StatesRead(Vec<TopicPartition>, Strategy),
-    /// Run the elections, after the configurations of these topics were read.
+    /// Run the partition leader elections, now that the configurations of these topics have been read from ZooKeeper.
     SettingsRead(Vec<(TopicPartition, Leadership)>, Strategy, Vec<Topic>),
     /// Handle the results of writing the elected leaders.
     Written(Vec<LeaderAndIsrUpdate>, Strategy),

@@ -40,14 +40,15 @@ pub(super) enum ReassignmentStep {
     Resume,
     /// Read `/admin/reassign_partitions`, with a watch.
     Load,
-    /// Start the reassignments that `/admin/reassign_partitions` lists. If the flag is true, also resume those recorded
-    /// in the topics' znodes.
+    /// Start the reassignments that `/admin/reassign_partitions` lists. If the variant's `bool` is true, also resume
+    /// the reassignments that are recorded in the topics' znodes.
     Read(bool),
     /// Start to reassign this partition to these replicas (`onPartitionReassignment`).
     Begin(TopicPartition, Vec<BrokerId>),
     /// Write the combined old and new replicas to the topic's znode, unless the znode already has that assignment.
     Record(ActiveReassignment),
-    /// Handle the result of writing the old and new replicas of a reassignment to the topic's znode.
+    /// Handle the result of the ZooKeeper write that stored both the old and the new replicas of a reassignment in the
+    /// topic's znode.
     Recorded(ActiveReassignment),
     /// Read the partition state, to check whether the target replicas are in the ISR.
     Check(ActiveReassignment),
@@ -62,7 +63,8 @@ pub(super) enum ReassignmentStep {
     EpochRead(TopicPartition, ReplicaAssignment, Told),
     /// Handle the result of writing the next leader epoch.
     EpochRaised(LeaderAndIsrUpdate, ReplicaAssignment, Told),
-    /// Make the reassignment's target replicas the in-memory assignment, and elect a leader from them if necessary.
+    /// Set the partition's assignment in the controller's memory to the target replicas of the reassignment. If
+    /// necessary, elect one of the target replicas as the leader.
     MoveLeader(ActiveReassignment),
     /// Write the target replicas to the topic's znode.
     WriteTarget(ActiveReassignment),
@@ -73,12 +75,13 @@ pub(super) enum ReassignmentStep {
     Remove(TopicPartition),
     /// Remove this partition from `/admin/reassign_partitions`. Delete the znode if no partitions remain in it.
     RemoveRead(TopicPartition),
-    /// Set the watch for the next reassignment, after the znode was deleted.
+    /// Watch `/admin/reassign_partitions` for the next reassignment, after that znode was deleted.
     WatchAgain,
-    /// Queue another reassignment event if the znode has already been created again.
+    /// Queue another reassignment event if `/admin/reassign_partitions` was created again after the controller deleted
+    /// it.
     Watched,
-    /// Marks the end of the controller's pending steps for this partition's reassignment. If the reassignment is
-    /// aborted, the controller discards its pending steps up to this marker.
+    /// A marker in the controller's stack of pending steps. It follows the last step of this partition's reassignment.
+    /// If the reassignment is aborted, the controller discards its pending steps up to this marker.
     End(TopicPartition),
     /// Read the partition state, to check whether the reassignment can complete.
     MaybeComplete(TopicPartition),
@@ -277,7 +280,7 @@ impl KafkaController {
         ]);
     }
 
-    // Phase B: complete the reassignment.
+    // Phase B of a reassignment: all target replicas are in the ISR, so complete the reassignment.
 
     fn complete(&self, reassignment: ActiveReassignment) -> Vec<Step> {
         let rule = self.era.rules.reassignment;
@@ -315,7 +318,7 @@ impl KafkaController {
         }]);
     }
 
-    // Bumping the leader epoch without changing the leader (`updateLeaderEpochAndSendRequest`).
+    // The functions below bump the leader epoch without changing the leader (`updateLeaderEpochAndSendRequest`).
 
     fn epoch_read(
         &mut self,

@@ -151,7 +151,7 @@ impl KafkaController {
         }
     }
 
-    // The replica state change to OfflineReplica, which removes the replica from the ISR.
+    // The functions below move a replica to the state `OfflineReplica`, which removes the replica from the ISR.
 
     fn go_offline(&mut self, broker: BrokerId, partitions: Vec<TopicPartition>, w: &mut Work<'_, '_>) {
         for partition in &partitions {

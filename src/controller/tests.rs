@@ -293,7 +293,7 @@ fn a_broker_that_loses_the_election_keeps_watching() {
         let mut rig = Rig::new(era, 3);
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(1)));
         rig.with(|controller, zk, env| controller.enqueue(Event::Startup, zk, env));
-        // Another broker creates `/controller` after this one has found it missing.
+        // This broker has seen that `/controller` does not exist. Another broker now creates the znode first.
         let (broker, timestamp) = (BrokerId(2), crate::time::Timestamp(0));
         rig.zk.put("/controller", ZnodeData::Controller { broker, timestamp });
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(2)));
@@ -329,7 +329,8 @@ fn elect_preferred(rig: &mut Rig, partitions: &[&str]) {
 
 #[test]
 fn preferred_leaders_by_znode() {
-    // Each row has a release, and the expected state of a partition that its preferred replica already leads.
+    // Each test case has a Kafka release and an expected partition state. The state is that of a partition whose leader
+    // was already the preferred replica before the election.
     for (era, already) in [
         ("0.10.2", "3 e5 [3, 2] c0"),
         ("1.1", "3 e6 [3, 2] c1"),
@@ -452,7 +453,8 @@ fn a_partition_moves_from_1_2_to_2_3_in_three_epochs() {
             _ => false,
         });
         assert!(deleted, "{era}: broker 1 deletes its replica");
-        // Reassign back, to check that the controller still watches the znode.
+        // Reassign the partition to its original replicas, to check that the controller still watches
+        // `/admin/reassign_partitions`.
         reassign(&mut rig, "t-0", &[2, 1]);
         assert_eq!(assigned(&rig, "t-0").0, [2, 1, 3], "{era}");
     }
@@ -539,8 +541,8 @@ fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
         rig.zk.put("/brokers/topics/t/partitions/0/state", ZnodeData::PartitionState(state));
         let answer = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(answer.map(|altered| altered.zk_version), expected, "{value}");
-        // The controller rejects an ISR change that has a stale znode version and proposes a different state than
-        // ZooKeeper has. This holds in all releases, whatever the value of the rule `own-isr-write`.
+        // The controller rejects an ISR change if its znode version is stale and the proposed state differs from the
+        // state in ZooKeeper. This is true in all releases, and for every value of the rule `own-isr-write`.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
         assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
     }

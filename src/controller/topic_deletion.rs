@@ -1,7 +1,7 @@
 //! Topic deletion (`TopicDeletionManager`).
 //!
-//! 1. A child of `/admin/delete_topics` queues a topic for deletion. The topic is ineligible while one of its
-//!    partitions is being reassigned or one of its replicas is offline.
+//! 1. A child of `/admin/delete_topics` queues a topic for deletion. The topic is ineligible for deletion while one of
+//!    its partitions is being reassigned or one of its replicas is offline.
 //! 2. Its partitions move to `OfflinePartition` and then `NonExistentPartition`. UpdateMetadata sets their leader to
 //!    -2, so that brokers stop serving them.
 //! 3. Its replicas move to `OfflineReplica` (StopReplica and removal from the ISR) and then `ReplicaDeletionStarted`
@@ -58,9 +58,9 @@ pub(super) enum DeletionStep {
     Complete(Topic),
     /// List a znode's children in order to delete it recursively (`deleteRecursive`).
     ListTree(Path),
-    /// Delete the listed children, and then the znode.
+    /// Delete the children of this znode, which the previous step has listed. Then delete the znode itself.
     TreeListed(Path),
-    /// Delete a znode without children.
+    /// Delete a znode that has no children.
     DeleteZnode(Path),
     /// Remove the topic from the controller's cache, after its znodes were deleted.
     Completed(Topic),

@@ -61,7 +61,8 @@ impl KafkaController {
                 self.submit(read, Step::Topics(TopicStep::PartitionsRead(topic)), w);
             }
             TopicStep::PartitionsRead(topic) => {
-                // A topic that is not cached yet is handled by a `TopicChange` event later in the queue.
+                // If the topic is not in the controller's cache yet, skip it here. A `TopicChange` event later in the
+                // queue will handle it.
                 if self.context.topics.contains(&topic) {
                     if self.context.is_queued_for_deletion(topic) {
                         return self.restore_assignment(topic, &outcome, w);

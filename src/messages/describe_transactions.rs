@@ -31,7 +31,7 @@ pub struct TransactionDescription {
     pub timeout: Micros,
     /// The start time of the last transaction, or -1.
     pub start: Timestamp,
-    /// The partitions of the transaction that have no marker yet.
+    /// The transaction's partitions to which no commit or abort marker has been written yet.
     pub partitions: Vec<TopicPartition>,
 }
 

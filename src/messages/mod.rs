@@ -102,7 +102,8 @@ pub(crate) enum Route {
 
 /// The response of an API that a controller handles. The controller can reject such a request as a whole.
 pub(crate) trait ControllerResponse {
-    /// Creates the error response for a whole request (`getErrorResponse`). Only admin responses carry the message.
+    /// Creates the response that rejects a whole request with `error` (`getErrorResponse`). The text `message` is
+    /// included only in responses to admin requests.
     fn refused(error: KafkaError, message: &str) -> Self;
 
     /// Returns the top-level error, if the whole request was rejected.
@@ -137,8 +138,8 @@ macro_rules! apis {
         /// A response of any API.
         #[derive(Clone, PartialEq, Debug)]
         pub enum Response {
-            /// A placeholder for a Produce with `acks=0`, which gets no response. It frees the connection for the next
-            /// request.
+            /// A placeholder response for a Produce request with `acks=0`, to which Kafka sends no response. The
+            /// placeholder frees the simulated connection for the next request.
             None,
             $($(#[$doc])* $name($module::$response),)*
         }
@@ -344,8 +345,8 @@ apis! {
 }
 
 impl Request {
-    /// Drops the fields that `version` does not have, in place. Fetch requests are the most frequent and the largest,
-    /// so they are changed without being moved.
+    /// Drops the fields that this version of the API does not have, by modifying the request in place. For speed, a
+    /// Fetch request is not moved in memory: Fetch requests are the most frequent and the largest requests.
     pub(crate) fn keep_to(&mut self, version: i16) {
         match self {
             Request::Fetch(fetch) => fetch.keep_to(version),

@@ -28,7 +28,8 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// The first version of TxnOffsetCommit that identifies the group member.
 pub const CARRIES_MEMBER: i16 = 3;
-/// The first version of TxnOffsetCommit for which the group coordinator adds its partition to the transaction.
+/// The first version of TxnOffsetCommit in which the group coordinator itself adds the group's `__consumer_offsets`
+/// partition to the transaction.
 pub const ADDS_PARTITION: i16 = 5;
 
 /// The group membership of the consumer whose offsets are committed (`ConsumerGroupMetadata`).

@@ -18,7 +18,7 @@ pub enum UpgradeType {
     Upgrade,
     /// The feature level may decrease if no metadata is lost.
     SafeDowngrade,
-    /// The level may decrease even if metadata is lost.
+    /// The feature level may decrease even if metadata is lost.
     UnsafeDowngrade,
 }
 

@@ -32,8 +32,8 @@ pub(super) struct BrokerSession {
     last: Time,
     /// The metadata offset that the broker reported in its last heartbeat.
     metadata_offset: Offset,
-    /// Set while this broker is in controlled shutdown. The broker may shut down once all active brokers have reached
-    /// this offset in the metadata log.
+    /// The metadata log offset that all active brokers must reach before this broker may shut down. It is set only
+    /// while this broker is in controlled shutdown.
     shutdown_offset: Option<Offset>,
 }
 
@@ -42,8 +42,8 @@ pub(super) struct BrokerSession {
 pub(super) struct BrokerSessions(BTreeMap<BrokerId, BrokerSession>);
 
 impl BrokerSessions {
-    /// Starts broker sessions when a controller becomes active. Every unfenced broker gets a session. In some releases
-    /// fenced brokers get one too, which the argument `rule` decides.
+    /// Starts broker sessions when a controller becomes active. Every unfenced broker gets a session. Whether fenced
+    /// brokers get a session too depends on the Kafka release, and is given by the argument `rule`.
     pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> BrokerSessions {
         let contact = BrokerSession { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
         let given = image.brokers.iter().filter(|(_, broker)| rule.is_given_a_session(broker.fenced));

@@ -25,7 +25,8 @@ use crate::node::Env;
 use crate::raft::client::RaftClient;
 use std::sync::Arc;
 
-/// The releases whose bootstrap records include a ZkMigrationStateRecord, which says that there is no migration.
+/// The Kafka releases that write a ZkMigrationStateRecord when they bootstrap a new cluster. That record states that no
+/// migration from ZooKeeper takes place.
 const WRITES_MIGRATION_STATE: &[ReleaseRange] = &[(Release::new(3, 5, 0), Release::new(4, 0, 0))];
 
 fn level(name: &Arc<str>, feature_level: i16) -> MetadataRecord {
@@ -121,7 +122,7 @@ impl QuorumController {
             if *wanted > present {
                 raft.free_voters(env)?;
             }
-            // Write a no-op record, so that the response waits until the upgrade is committed.
+            // Write a no-op record, so that the response is not sent until the `kraft.version` upgrade is committed.
             return Ok(vec![NoOpRecord {}.into()]);
         }
         if &**feature == MetadataVersion::FEATURE_NAME {

@@ -93,7 +93,7 @@ pub struct QuorumController {
     changed_at: Offset,
     recent_changes: RecentChanges,
     snapshots: SnapshotGenerator,
-    /// The committed bytes that have not been reported to the snapshot generator yet.
+    /// The number of bytes of committed metadata records that have not been reported to the snapshot generator yet.
     read_bytes: u64,
     /// The epoch in which this controller is active. `None` on a standby.
     active: Option<LeaderEpoch>,
@@ -356,7 +356,8 @@ impl QuorumController {
         }
     }
 
-    /// Rejects a request that needs more records than fit in one batch. In some releases the controller also resigns.
+    /// Rejects a request that needs more metadata records than one batch can hold. In some Kafka releases the
+    /// controller also resigns.
     fn on_oversized(&mut self, reply_to: ReplyTo, api: ApiKey, raft: &mut RaftClient, env: &mut Env<'_>) {
         let (error, message) = env.decide(self.era.rules.oversized_change, OversizedChange::refusal);
         env.reply(reply_to, api.refused(error, message));

@@ -3,7 +3,8 @@
 //! Every change to a partition results in one record, which is built in this order:
 //!
 //! 1. Complete the reassignment if it has reached its target.
-//! 2. Move replicas that leave an ISR below `min.insync.replicas` to the eligible leader replicas (ELR, KIP-966).
+//! 2. If the new ISR is smaller than `min.insync.replicas`, add the replicas that leave it to the eligible leader
+//!    replicas (ELR, KIP-966).
 //! 3. Elect a leader.
 //! 4. Bump the leader epoch if followers must notice the change.
 //! 5. Write every field that has changed.
@@ -48,10 +49,11 @@ pub struct ElectionContext<'a> {
     pub reassignment_end: ReassignmentEnd,
     /// How this Kafka release uses a partition's last known leader in elections (rule `last-known-leader`).
     pub last_known_leader: LastKnownLeader,
-    /// Whether a replica that is reassigned away stays an eligible leader replica (rule `eligible-replicas`).
+    /// Whether a replica stays an eligible leader replica (ELR) after a reassignment has removed it from the partition
+    /// (rule `eligible-replicas`).
     pub eligible_replicas: EligibleReplicas,
-    /// The bug that is deliberately injected into the quorum to test that the simulator detects it, if any (rule
-    /// `planted-in-quorum`).
+    /// The bug, if any, that is deliberately injected into the KRaft quorum (rule `planted-in-quorum`). Such bugs test
+    /// whether the simulator's correctness checks detect them.
     pub planted: PlantedInQuorum,
 }
 
@@ -157,7 +159,8 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Updates the ELR. A replica that leaves an ISR below `min.insync.replicas` still has all committed records.
+    /// Updates the eligible leader replicas (ELR). If a replica's removal makes the ISR smaller than
+    /// `min.insync.replicas`, or the ISR is already smaller, that replica still has all committed records.
     fn update_elr(&mut self, of: &ElectionContext<'_>) {
         if !of.elr {
             return;

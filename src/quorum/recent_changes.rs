@@ -17,8 +17,8 @@ pub(super) struct RecentChanges {
 }
 
 impl RecentChanges {
-    /// Prepares to collect the metadata changes of the next batch, which is the batch that follows offset
-    /// `committed_to`. Called before that batch is replayed.
+    /// Prepares to collect the metadata changes of the next batch. Called before that batch is replayed. `committed_to`
+    /// is the last committed offset before the batch.
     pub fn begin_batch(&mut self, committed_to: Offset, now: Time) {
         if self.at != now {
             *self = RecentChanges { at: now, after: Some(committed_to), changes: Vec::new() };

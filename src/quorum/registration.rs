@@ -19,7 +19,8 @@ use crate::node::{Env, Purpose};
 use crate::raft::client::RaftClient;
 use crate::time::{Micros, Time};
 
-/// How long a controller waits for its registration record before it retries.
+/// How long a controller waits for its registration to appear in the metadata log before it sends the registration
+/// again.
 const REGISTRATION_RETRY_INTERVAL: Micros = Micros::from_millis(2000);
 
 /// This controller's own registration.
@@ -30,7 +31,7 @@ pub(super) struct Registration {
     /// Whether the committed metadata log has a registration with this incarnation id.
     is_registered: bool,
     retry_at: Time,
-    /// The time of the first registration attempt that has not succeeded yet.
+    /// The time at which this controller first tried to register, if its registration has not succeeded yet.
     first_attempt_at: Option<Time>,
 }
 
@@ -82,8 +83,8 @@ impl QuorumController {
         ControllerRegistrationResponse { error: None }
     }
 
-    /// Returns the reason why another controller blocks a feature level. Returns `None` if all support the level, or if
-    /// `metadata.version` has no controller registrations.
+    /// If another controller prevents the use of a feature level, returns the reason. Returns `None` if all other
+    /// controllers support the level, or if the cluster's `metadata.version` does not support controller registration.
     pub(super) fn unsupported_by_controller(
         &self,
         raft: &RaftClient,
@@ -95,7 +96,8 @@ impl QuorumController {
         let mut others = self.state.controllers.iter().filter(|(id, _)| **id != self.own);
         let against = others.find_map(|(id, known)| Some(format!("Controller {id} {}", why(known)?)));
         let silent = || {
-            // Only the voters of a static quorum are required to have registered.
+            // A missing controller registration blocks the feature level only if that controller is a voter of a static
+            // quorum.
             let fixed = if raft.can_voters_change() { &[] } else { raft.voters() };
             let unknown =
                 |id: &crate::ids::BrokerId| *id != self.own && !self.state.controllers.contains_key(id);

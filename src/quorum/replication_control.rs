@@ -67,8 +67,8 @@ impl QuorumController {
         change.build(id, partition.partition, &circumstances).map(MetadataRecord::from)
     }
 
-    /// Adds the metadata records that remove a broker from every ISR that it can be removed from, and that take its
-    /// partition leaderships away.
+    /// Adds the metadata records that remove a broker from each ISR, where possible, and that end the broker's
+    /// leadership of partitions.
     pub(super) fn remove_from_isrs(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
@@ -186,8 +186,8 @@ impl QuorumController {
         })
     }
 
-    /// Returns whether a broker in the proposed ISR is listed with a stale broker epoch. Such a broker has registered
-    /// again since then, and may have lost data (KIP-903).
+    /// Returns whether a broker in the proposed ISR is listed with a stale broker epoch. A stale epoch means that the
+    /// broker has registered again, and may have lost data (KIP-903).
     fn has_stale_broker_epoch(&self, wanted: &IsrChange) -> bool {
         let mut members = wanted.new_isr.iter().zip(&wanted.lives);
         members.any(|(member, life)| {

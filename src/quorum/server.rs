@@ -50,7 +50,7 @@ pub struct ControllerServer {
 }
 
 impl ControllerServer {
-    /// Creates a process that has not started. `own` is its `node.id`.
+    /// Creates a KRaft controller process that has not started yet. `own` is its `node.id`.
     pub fn new(own: BrokerId, config: BrokerConfig, quorum: Arc<QuorumConfig>, era: Era) -> ControllerServer {
         let (config, era) = (Arc::new(config), Arc::new(era));
         ControllerServer {

@@ -184,8 +184,8 @@ impl QuorumController {
         decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
     }
 
-    /// Returns whether creating this number of partitions would need more metadata records than one batch of the
-    /// metadata log can hold.
+    /// Returns whether the partitions that a CreatePartitions request adds would need more metadata records than one
+    /// batch of the metadata log can hold.
     pub(super) fn adds_too_many(&self, request: &CreatePartitionsRequest) -> bool {
         let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);

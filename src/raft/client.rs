@@ -1,8 +1,8 @@
 //! The Raft client of one node, which is a voter or an observer of the metadata quorum (`KafkaRaftClient`).
 //!
-//! In each step of the owning process, the client handles the input, does the work of its current role, and delivers
-//! newly committed records. The process forwards everything that arrives on [`Channel::Raft`], and calls
-//! [`RaftClient::next_event`] until it returns `None`.
+//! Each time that the broker or controller which owns the Raft client runs, the client handles its input, does the work
+//! of its current Raft role, and delivers newly committed records. The owner forwards everything that arrives on
+//! [`Channel::Raft`] to the client, and calls [`RaftClient::next_event`] until that returns `None`.
 //!
 //! 1. A voter that has not heard from a leader for too long starts an election (rule `pre-vote`).
 //! 2. A new leader writes a LeaderChange record and sends BeginQuorumEpoch to the voters (rule `begin-quorum-epoch`).
@@ -134,7 +134,8 @@ pub struct RaftClient {
     last_delivered_leader: Option<(Option<BrokerId>, LeaderEpoch)>,
     /// The deadline of the graceful shutdown, once one has started.
     stops_at: Option<Time>,
-    /// The time at which the Raft client last polled. Deadlines up to this time have been handled or need no action.
+    /// The time at which the Raft client last ran its poll loop. Every deadline up to this time has already been
+    /// handled or needs no action.
     last_poll: Time,
     pub(super) failed: bool,
 }
@@ -511,7 +512,8 @@ impl RaftClient {
         }
     }
 
-    /// Queues an event that gives the owning process a metadata snapshot, which replaces all records delivered before.
+    /// Queues an event that delivers a metadata snapshot to the broker or controller that owns this Raft client. The
+    /// snapshot replaces all records that were delivered earlier.
     pub(super) fn deliver_snapshot(&mut self, id: OffsetAndEpoch, batches: Vec<RecordBatch>) {
         self.next_to_deliver = id.offset;
         self.last_delivered = None;
@@ -560,7 +562,7 @@ impl RaftClient {
     }
 }
 
-/// The error of appending on a node that is not the quorum leader.
+/// The error that an append returns if this node is not the quorum leader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NotLeader;
 

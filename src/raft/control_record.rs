@@ -155,7 +155,7 @@ impl ControlRecord {
     /// If the key or value is not that of a Raft control record.
     pub fn decode(key: &Bytes, value: &Bytes) -> Result<ControlRecord, Malformed> {
         let mut key = Reader::new(key);
-        // Kafka also parses keys of later versions as version 0.
+        // Like Kafka, parse a control record key of any later version as if it had version 0.
         let (key_version, record_type) = (key.int16()?, key.int16()?);
         let mut value = Reader::flexible(value);
         if key_version < 0 || value.int16()? != VERSION {

@@ -127,7 +127,8 @@ impl RaftClient {
         }
     }
 
-    /// Ends a lost pre-vote: follows the last known leader again, or becomes Unattached if there is none.
+    /// Called when this node has lost a pre-vote. The node follows the last known leader again, or becomes Unattached
+    /// if it knows no leader.
     pub(super) fn lose_pre_vote(&mut self, env: &mut Env<'_>) {
         self.is_election_delayed = false;
         let role = match self.election.leader {

@@ -26,7 +26,7 @@ pub struct Progress {
     pub end: Option<Offset>,
     /// The time of the replica's last fetch.
     pub last_fetch: Time,
-    /// The last time that the replica fetched from the leader's log end offset.
+    /// The time of the replica's most recent fetch whose fetch offset had reached the leader's log end offset.
     pub last_caught_up: Time,
     /// The last high watermark sent to the replica, and the connection used. If that connection broke, the replica may
     /// not have received the value.
@@ -109,7 +109,8 @@ impl LeaderState {
         }
     }
 
-    /// Accumulates a batch, to be appended to the log no later than `at`. Returns the offset of its last record.
+    /// Adds a batch to the leader's buffer. The batch will be appended to the log no later than the time `at`. Returns
+    /// the offset of the batch's last record.
     pub(super) fn append(&mut self, batch: RecordBatch, at: Time) -> Offset {
         self.next_offset += i64::from(batch.header.last_offset_delta) + 1;
         self.waiting.push(batch);
@@ -163,7 +164,8 @@ impl LeaderState {
         self.voters.iter().find(|voter| voter.id == id).map(|voter| voter.last_fetch_directory)
     }
 
-    /// Replaces the voter set. A replica keeps its progress when it changes between voter and observer.
+    /// Replaces the voter set. The leader keeps the replication progress of a replica that changes from voter to
+    /// observer, or from observer to voter.
     pub(super) fn set_voters(&mut self, voters: &[Voter], now: Time) {
         let mut known = std::mem::take(&mut self.voters);
         known.append(&mut self.observers);
@@ -191,8 +193,8 @@ impl LeaderState {
         }
     }
 
-    /// Returns the last high watermark that the leader sent to a replica. Returns `None` if the leader did not send it
-    /// over this connection.
+    /// Returns the last high watermark that the leader sent to a replica. Returns `None` if the leader did not send
+    /// that value over the connection `over`.
     pub(super) fn high_watermark_sent(&self, id: BrokerId, over: ConnectionId) -> Option<Offset> {
         let known = self.voters.iter().chain(&self.observers).find(|known| known.id == id)?;
         known.told.filter(|(connection, _)| *connection == over).map(|(_, committed)| committed)

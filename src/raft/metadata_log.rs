@@ -22,7 +22,7 @@ const SEGMENT_BYTES: u64 = 1 << 30;
 /// The maximum size of a batch (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`), and of the result of one read.
 pub const MAX_BATCH_SIZE: u32 = 8 << 20;
 
-/// The id of the topic (`Uuid.METADATA_TOPIC_ID`).
+/// The topic id of `__cluster_metadata` (`Uuid.METADATA_TOPIC_ID`).
 const METADATA_TOPIC_ID: TopicId = TopicId(1);
 
 /// The metadata log of one node.
@@ -109,12 +109,13 @@ impl MetadataLog {
     /// Returns the newest leader epoch that is less than or equal to `asked`, and its end offset (`endOffsetForEpoch`).
     fn end_of(&self, asked: LeaderEpoch) -> OffsetAndEpoch {
         let Some((epoch, offset)) = self.log.end_offset_for(asked) else { return self.end() };
-        // For an epoch older than any in the log, use the epoch of the oldest snapshot.
+        // If the requested epoch is older than every epoch in the log, return the epoch of the oldest snapshot.
         let is_oldest = |id: &OffsetAndEpoch| id.offset == offset && epoch == asked;
         self.earliest_snapshot().filter(is_oldest).unwrap_or(OffsetAndEpoch { epoch, offset })
     }
 
-    /// Decides whether a fetcher whose log ends at `reader` can continue, must truncate, or needs a snapshot.
+    /// Decides whether a fetching replica can continue to fetch, must truncate its log, or needs a snapshot. `reader`
+    /// is the end of that replica's log.
     pub fn validate(&self, reader: OffsetAndEpoch, rule: EmptyFollower) -> Reader {
         if let (Some(earliest), Some(latest)) = (self.earliest_snapshot(), self.latest_snapshot()) {
             let start = self.log.start_offset();

@@ -1,9 +1,9 @@
 //! The requests other than fetches that a follower controller sends to the quorum leader.
 //!
-//! 1. ControllerRegistration, when the controller on this node asks for it (KIP-919).
-//! 2. AddRaftVoter for itself (`controller.quorum.auto.join.enable`, KAFKA-19078, from 4.2 on). If its id is in the
-//!    voter set with a different directory id, it first removes that voter. It retries once per fetch timeout until it
-//!    is a voter.
+//! 1. ControllerRegistration, when the controller on this node needs to register (KIP-919).
+//! 2. AddRaftVoter, with which the controller adds itself as a voter (`controller.quorum.auto.join.enable`,
+//!    KAFKA-19078, from 4.2 on). If the voter set has the controller's node id with a different directory id, the
+//!    controller first removes that voter. The controller retries once per fetch timeout until it is a voter.
 //!
 //! Both share the connection with the fetches, so only one request is in flight at a time. Kafka uses a separate
 //! connection for ControllerRegistration.
@@ -57,7 +57,7 @@ impl RaftClient {
                 .registration
                 .take()
                 .expect("the registration was checked to be present");
-            // A leader of an older release does not support ControllerRegistration.
+            // The quorum leader may run an older Kafka release that does not support ControllerRegistration.
             if self.api_version(leader, registration.api()).is_some() {
                 self.maybe_send(leader, |_| registration, env);
             }
@@ -75,8 +75,8 @@ impl RaftClient {
     fn send_auto_join(&mut self, leader: NodeId, env: &mut Env<'_>) {
         let epoch = self.election.epoch;
         let next = env.now + self.config.fetch_timeout;
-        // When a new quorum epoch starts, the controller only fetches for the duration of one fetch timeout. After that
-        // it makes its first attempt to add itself as a voter.
+        // After a new quorum epoch starts, the controller waits for one fetch timeout before it first tries to add
+        // itself as a voter. It keeps fetching while it waits.
         let (of, at) = *self.pending_requests.next_attempt.get_or_insert((epoch, next));
         if of != epoch {
             self.pending_requests.next_attempt = Some((epoch, next));

@@ -73,7 +73,7 @@ pub struct Campaign {
     pub rejected: BTreeSet<BrokerId>,
     /// The time at which the election times out.
     pub until: Time,
-    /// The end of the backoff before the next election, once this one is lost.
+    /// If this node has lost the election, the time until which it backs off before it starts the next election.
     pub backs_off_until: Option<Time>,
 }
 

@@ -118,7 +118,8 @@ impl RaftClient {
         if let Err(error) = self.validate_epoch(request.epoch) {
             return answer(self, Some(error), false);
         }
-        // A node whose disk was reformatted has a new directory id and is not the voter that the request is for.
+        // If this node's disk was reformatted, the node has a new directory id. It is then not the voter that the Vote
+        // request is addressed to.
         if request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)) {
             return answer(self, Some(KafkaError::InvalidVoterKey), false);
         }
@@ -459,8 +460,8 @@ impl RaftClient {
         }
     }
 
-    /// Handles a response to a Raft request. Errors about the epoch or the leader are handled here. Any other error is
-    /// returned, so that the caller backs off.
+    /// Handles a response to a Raft request. This function handles errors about the epoch or the leader itself. It
+    /// returns any other error, and the caller then backs off before the next request.
     fn on_response(&mut self, from: NodeId, response: Response, env: &mut Env<'_>) -> Result<(), KafkaError> {
         let (error, leader, epoch) = match &response {
             Response::Vote(answer) => (answer.error, answer.leader, answer.epoch),
@@ -569,8 +570,8 @@ impl RaftClient {
     }
 }
 
-/// Returns how long a preferred successor waits before it starts an election. The first successor does not wait
-/// (`strictExponentialElectionBackoffMs`).
+/// Returns how long a voter waits before it starts an election, given its position in the resigning leader's list of
+/// preferred successors. The first successor does not wait (`strictExponentialElectionBackoffMs`).
 fn successor_backoff(position: usize, successors: usize, longest: Micros) -> Micros {
     if position == 0 {
         return Micros::ZERO;

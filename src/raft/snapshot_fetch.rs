@@ -21,7 +21,8 @@ use bytes::Bytes;
 const CLEANS_EVERY: Micros = Micros::from_millis(60_000);
 
 impl RaftClient {
-    /// Writes a snapshot that covers all delivered records. `values` are the records that recreate the metadata.
+    /// Writes a snapshot that covers all records that the Raft client has delivered to its broker or controller.
+    /// `values` are the serialized metadata records that the snapshot will contain.
     pub fn create_snapshot(&mut self, values: &[Bytes], env: &mut Env<'_>) {
         let Some(log) = &mut self.log else { return };
         let Some((epoch, timestamp)) = self.last_delivered else { return };
@@ -141,9 +142,9 @@ impl RaftClient {
         self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// Delivers the latest snapshot to the process that owns the Raft client, if that process needs it. It does if it
-    /// has received nothing yet, or if the next record that it needs is below the log start offset. Returns false if
-    /// the client has failed or the snapshot cannot be read.
+    /// Delivers the latest snapshot to the broker or controller that owns the Raft client, if necessary. The owner
+    /// needs the snapshot if it has received nothing yet, or if its next record is below the log start offset. Returns
+    /// false if the Raft client has failed or the snapshot cannot be read.
     pub(super) fn deliver_snapshot_if_needed(&mut self, env: &mut Env<'_>) -> bool {
         let Some((log, committed)) = self.log.as_ref().zip(self.high_watermark) else { return true };
         if self.failed {

@@ -21,9 +21,9 @@ use std::sync::Arc;
 /// A process that runs only a Raft client and records the client's events.
 struct Member {
     raft: RaftClient,
-    /// The values that were committed, in order.
+    /// The values of the committed records that the Raft client has delivered, in order.
     committed: Vec<String>,
-    /// The leader in the last `RaftEvent::Leader`.
+    /// The quorum leader that the Raft client reported in its most recent `RaftEvent::Leader`.
     leader: Option<BrokerId>,
     failed: Option<RaftFailure>,
     stops: bool,

@@ -24,8 +24,8 @@ use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, Env, ReplyTo};
 use crate::time::{Micros, Time};
 
-/// An observer counts as caught up if it has reached the leader's log end offset at some point, and has fetched within
-/// this duration.
+/// The maximum time since an observer's last fetch for the observer to count as caught up. The observer must also have
+/// reached the leader's log end offset at some point.
 const CAUGHT_UP: Micros = Micros::from_millis(3_600_000);
 
 /// An AddRaftVoter or RemoveRaftVoter request that is in progress.

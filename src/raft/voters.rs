@@ -29,12 +29,14 @@ const PORT: u16 = 9093;
 pub struct Voters {
     /// The static voters from the configuration.
     fixed: Vec<Voter>,
-    /// The voter sets from the log, each with the offset of its record. The initial voters have offset -1.
+    /// The voter sets from the metadata log, each with the offset of its record. The initial voter set is stored with
+    /// offset -1.
     changes: Vec<(Offset, Vec<Voter>)>,
 }
 
 impl Voters {
-    /// Creates the history from the configured static voters. `fixed` is empty for a dynamic quorum.
+    /// Creates the history of the voter set. `fixed` holds the static voters from the configuration, and is empty for a
+    /// dynamic quorum.
     pub fn new(fixed: Vec<Voter>) -> Voters {
         Voters { fixed, changes: Vec::new() }
     }
@@ -54,8 +56,8 @@ impl Voters {
         self.changes.last().is_none_or(|(offset, _)| *offset < high_watermark)
     }
 
-    /// Records the voter set in a log batch at offset `at`, or in a batch of a snapshot that ends at `at`. Returns
-    /// whether the batch contained a voter set.
+    /// If `batch` contains a voter set, adds that voter set to the history and returns true. For a batch of the log,
+    /// `at` is the batch's offset. For a batch of a snapshot, `at` is the snapshot's end offset.
     pub(super) fn apply_batch(&mut self, at: Offset, batch: &RecordBatch) -> bool {
         let records = ControlRecord::of(batch).unwrap_or_default();
         let news = records.into_iter().rev().find_map(|record| match record {

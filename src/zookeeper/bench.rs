@@ -18,7 +18,8 @@ enum Message {
     ToClient { client: usize, input: Input },
 }
 
-/// A client's connection: its unanswered requests in order, and the number of requests sent.
+/// A client's connection to ZooKeeper in the test harness. It tracks the requests that have no response yet, in order,
+/// and counts the requests that were sent.
 #[derive(Default)]
 struct Connection {
     client: usize,
@@ -48,7 +49,7 @@ pub(crate) struct Bench<N> {
 }
 
 impl<N: Node> Bench<N> {
-    /// Starts all nodes and delivers all messages at time 0.
+    /// Creates the test harness, starts all nodes at time 0, and delivers the messages that they send.
     pub fn new(nodes: Vec<N>) -> Bench<N> {
         let mut bench = Bench {
             zookeeper: ZooKeeper::new(),
@@ -135,7 +136,8 @@ impl<N: Node> Bench<N> {
         }
     }
 
-    /// Sends one request from an extra client, whose node and connection ids are derived from `by`.
+    /// Sends one request to ZooKeeper from a client that is not one of the test's nodes. That client's node id and
+    /// connection id are derived from the number `by`.
     pub fn ask(&mut self, by: u16, request: ZooKeeperRequest) -> ZooKeeperAnswer {
         let to = ReplyTo { connection: ConnectionId(60_000 + u32::from(by)), ordinal: 0 };
         let request = Input::Request {

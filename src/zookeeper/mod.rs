@@ -127,9 +127,9 @@ impl ZooKeeper {
         self.tree.assignments_version()
     }
 
-    /// Returns a partition's replicas. During a reassignment, both the old and the new replicas are included. They are
-    /// read from `/brokers/topics` and from `/admin/reassign_partitions`, which holds the target replicas up to 2.3.
-    /// Empty if the topic does not exist.
+    /// Returns a partition's replicas, or an empty list if the topic does not exist. During a reassignment, both the
+    /// old and the new replicas are included. The replicas are read from `/brokers/topics` and from
+    /// `/admin/reassign_partitions`. Up to Kafka 2.3, the latter znode holds the target replicas.
     pub fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();
@@ -185,8 +185,9 @@ impl ZooKeeper {
         }
     }
 
-    /// Shifts ZooKeeper's periodic events, so that they do not all happen at the same time. `phase` gives the shift
-    /// of the server's session expiry ticks, and `of_client` the shift of each client's pings.
+    /// Shifts the times of ZooKeeper's periodic events, so that they do not all happen at once. The function `phase`
+    /// returns the time shift for the ticks at which the server expires sessions. The function `of_client` returns the
+    /// time shift for each client's pings.
     pub fn shift_phases(
         &mut self,
         now: Time,

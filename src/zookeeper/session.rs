@@ -1,12 +1,12 @@
 //! The ZooKeeper client that brokers and admin tools use (`ZooKeeperClient`, `KafkaZkClient`, `ClientCnxn`).
 //!
 //! 1. The client connects, opens a session, and then sends the submitted operations in order.
-//! 2. It sends a ping after a third of the session timeout without sending anything. It closes the connection after two
-//!    thirds of the timeout without receiving anything.
-//! 3. After losing the connection, it waits one second and reconnects. If it has been connected before, it waits a
-//!    random part of another second too. Submitted operations wait in the meantime.
-//! 4. After reconnecting to the same session, it sets its watches again and resends every operation without a response.
-//!    The first attempt may have been executed, so a create may find its own znode.
+//! 2. If the client has sent nothing for a third of the session timeout, it sends a ping. If it has received nothing
+//!    for two thirds of the timeout, it closes the connection.
+//! 3. After losing the connection, the client waits one second and reconnects. If it has been connected before, it also
+//!    waits for a random delay of up to one second. Submitted operations wait in the meantime.
+//! 4. After reconnecting to the same session, the client sets its watches again and resends every operation that has
+//!    no response yet. ZooKeeper may have executed the first attempt, so a resent create may find its own znode.
 //! 5. Only the server can tell the client that its session has expired. The client then fails all pending submissions,
 //!    discards its watches, reports the expiry, and opens a new session.
 //!
@@ -27,7 +27,8 @@ use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
 use std::collections::{BTreeSet, VecDeque};
 
-/// The component of a node that submitted operations to the session and receives their results.
+/// Identifies which component of a node submitted operations to the ZooKeeper session. That component receives the
+/// results.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SessionUser {
     /// The broker uses the ZooKeeper session for its registration and its dynamic configuration.
@@ -55,7 +56,7 @@ pub enum SessionEvent {
     Connected {
         /// The id of the session.
         session: SessionId,
-        /// Whether it is a new session.
+        /// Whether the ZooKeeper session is new, rather than resumed after a lost connection.
         fresh: bool,
     },
     /// The connection is lost. The session may still be alive.
@@ -404,8 +405,8 @@ impl Session {
         let is_valid = match to {
             Link::Idle => false,
             Link::BackingOff { .. } => matches!(from, Link::Opening { .. } | Link::Live { .. }),
-            // When the server reports that the session has expired, the client reconnects without a back-off, so that
-            // transition is valid too.
+            // When the server reports that the session has expired, the client reconnects without a back-off. The
+            // connection may therefore also enter `Opening` without passing through `BackingOff`.
             Link::Opening { connected: false, .. } => {
                 !matches!(from, Link::Opening { connected: false, .. } | Link::Closing | Link::Closed)
             }
@@ -546,8 +547,8 @@ impl Session {
             return events;
         }
         events.push(SessionEvent::Expired);
-        // A real client creates a new ZooKeeper object after its session expires. So request the configured session
-        // timeout again, and connect without a backoff.
+        // A real client creates a new `ZooKeeper` object after its session expires. To match that, the simulated client
+        // requests the configured session timeout again, and connects without a backoff.
         self.timeout = self.asked;
         self.connected_before = false;
         self.connect(env);

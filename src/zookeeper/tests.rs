@@ -287,8 +287,8 @@ fn sessions_expire_at_the_tick_after_their_timeout() {
     server.ask(1, ZooKeeperRequest::Ping);
     server.op(1, ephemeral("/controller")).expect("new");
     assert_eq!(server.zookeeper.deadline(), Some(Time(6_000_000)));
-    // If a ping arrives exactly on a ZooKeeper tick, the session expires one whole tick later than the timeout alone
-    // would require.
+    // ZooKeeper rounds a session's expiry time up to the next tick. If a ping arrives exactly on a tick, the session
+    // therefore expires one whole tick after its timeout has passed.
     server.at(2000).ask(1, ZooKeeperRequest::Ping);
     assert_eq!(server.zookeeper.deadline(), Some(Time(8_000_000)));
     server.at(7999).step(Input::Wake);
@@ -375,7 +375,8 @@ fn a_session_moves_to_another_connection_and_its_watches_do_not() {
     assert_eq!(answer(effects.into_iter().next_back()), ZooKeeperAnswer::Connected { session, timeout });
     assert!(server.zookeeper.get("/controller").is_some());
     assert_eq!(pushed(&server.effects(2, ZooKeeperRequest::Op(set("/controller", 1, None)))), []);
-    // A request that was still in flight on the old connection finds no session.
+    // The session has moved to a new connection, so a request that was still in flight on the old connection gets
+    // `SessionExpired`.
     assert_eq!(server.ask(1, ZooKeeperRequest::Ping), ZooKeeperAnswer::SessionExpired);
     server.step(Input::PeerGone { connection: ConnectionId(1) });
     assert_eq!(server.ask(101, ZooKeeperRequest::Ping), ZooKeeperAnswer::Pong);

@@ -15,8 +15,8 @@ use std::sync::Arc;
 /// The root's path.
 const ROOT: &str = "/";
 
-/// How many recent changes to partition states and assignments the znode tree remembers. The number is larger than the
-/// number of changes in any single simulation event.
+/// The number of recent changes to partition states and assignments that the znode tree remembers. This limit is larger
+/// than the number of changes that any single simulation event makes.
 const RECENT: usize = 64;
 
 /// One znode.
@@ -66,7 +66,8 @@ pub(super) struct Tree {
     /// The most recent changes to partition states and assignments, oldest first. Each of these changes increased
     /// `states_version` by one.
     recent: VecDeque<Recent>,
-    /// Whether `/admin/reassign_partitions` has ever been written. No version counter tracks that znode.
+    /// Whether `/admin/reassign_partitions` has ever been written. The znode tree's change counters, such as
+    /// `states_version`, do not count changes to that znode.
     has_reassignment_znode: bool,
     /// While a multi (an atomic group of operations) runs, the previous value of each changed znode, in order. Used to
     /// roll back the multi if it fails.
