@@ -57,7 +57,7 @@ impl Voters {
     }
 
     /// If `batch` contains a voter set, adds that voter set to the history and returns true. For a batch of the log,
-    /// `at` is the batch's offset. For a batch of a snapshot, `at` is the snapshot's end offset.
+    /// `at` is the batch's offset. For a batch of a snapshot, `at` is the last offset in the snapshot.
     pub(super) fn apply_batch(&mut self, at: Offset, batch: &RecordBatch) -> bool {
         let records = ControlRecord::of(batch).unwrap_or_default();
         let news = records.into_iter().rev().find_map(|record| match record {
