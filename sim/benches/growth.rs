@@ -1,8 +1,8 @@
-//! Measures how the cost of a run scales along each axis, such as the number of records: `cargo bench --bench growth`,
-//! optionally with an axis name.
+//! Measures how the CPU time of a run grows with each dimension (axis) of a scenario, such as the number of records.
+//! Run it with `cargo bench --bench growth`, optionally followed by the name of one axis.
 //!
-//! Each axis is run at one size and at ten times that size, without recording events. Ten times the work should take at
-//! most twelve times the CPU time.
+//! For each axis, a scenario is run at one size and at ten times that size, without recording events. Ten times the
+//! work should take at most twelve times the CPU time.
 
 mod timing;
 

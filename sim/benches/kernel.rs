@@ -46,7 +46,8 @@ const CHANNELS: u8 = 8;
 const FILES: usize = 36;
 const FILE_SIZE: usize = 1 << 20;
 
-/// A node that fetches continuously on several channels if it has a `leader`, and otherwise responds to fetches.
+/// A benchmark node. If `leader` is set, the node sends fetch requests to it continuously, on several connections.
+/// Otherwise the node responds to fetch requests.
 #[derive(Clone)]
 struct Fetcher {
     leader: Option<NodeId>,
@@ -322,7 +323,8 @@ fn reference_run(criterion: &mut Criterion) {
     reference_runs(criterion, &read(quorum.path()), "-quorum");
 }
 
-/// Returns the reference scenario with KRaft controllers, for 3.9, the last release that supports both modes.
+/// Returns the scenario in `scenarios/reference.json`, changed to use KRaft controllers on Kafka 3.9. That release is
+/// the last one that supports both ZooKeeper and KRaft.
 fn with_quorum(path: &Path) -> String {
     let text = std::fs::read_to_string(path).expect("the reference scenario is readable");
     let mut file: serde_json::Value =

@@ -8,10 +8,11 @@
 //! truncation or an overwrite is unflushed. An append changes neither field, and a flush sets `common` to the length
 //! and drops the tail without reading any piece, so both are cheap.
 //!
-//! A file's length is metadata, stored in the journal together with the names. A truncation can therefore be durable
-//! before the bytes written after it are, in which case the tail is dropped ([`File::commit_truncations`]).
+//! A file's length is metadata, which the file system journal stores together with the file names. A truncation can
+//! therefore become durable earlier than the bytes that were written after the truncation. In that case the tail is
+//! dropped ([`File::commit_truncations`]).
 //!
-//! Left out: the order in which a page cache writes back.
+//! Not modelled: the order in which a page cache writes pages to disk.
 
 use super::packed::{CHUNK, Chunk, LOOSE, PACKED, find};
 use bytes::Bytes;
@@ -103,8 +104,8 @@ impl File {
         if self.recent.len() == CHUNK {
             let chunk = std::mem::replace(&mut self.recent, Vec::with_capacity(CHUNK));
             let sealed = Arc::make_mut(&mut self.sealed);
-            // Compress the chunk before the file's last chunk. Nearly all reads are at the end of the file, so that
-            // chunk is rarely read again.
+            // A new chunk is about to be added, so compress the chunk that precedes it. Nearly all reads are at the end
+            // of the file, so the preceding chunk is rarely read again.
             if let Some(last) = sealed.last_mut() {
                 last.pack();
             }
@@ -297,7 +298,8 @@ impl File {
         self.flush();
     }
 
-    /// Simulates a power failure in which a prefix of the unflushed writes survives. The last one may be torn.
+    /// Simulates a power failure in which a prefix of the unflushed writes survives. The last surviving write may be
+    /// torn (only partly written).
     pub fn lose_suffix(&mut self, draw: &mut dyn FnMut() -> u64) {
         if self.is_flushed() {
             return;
@@ -322,8 +324,8 @@ impl File {
         self.flush();
     }
 
-    /// Simulates a power failure in which any subset of the unflushed writes survives. The last one may be torn. A lost
-    /// write that precedes a surviving one is replaced by zeros.
+    /// Simulates a power failure in which any subset of the unflushed writes survives. The last surviving write may be
+    /// torn (only partly written). A lost write that precedes a surviving write is replaced by zeros.
     pub fn lose_some(&mut self, draw: &mut dyn FnMut() -> u64) {
         if self.is_flushed() {
             return;

@@ -1,8 +1,9 @@
 //! The disk of one simulated machine: real file contents, a page cache, and the faults that can affect them.
 //!
-//! [`file`] stores a file's bytes and `tree` stores the names; both track what is durable. This module provides the
-//! disk interface that nodes use and the fault injection that the kernel uses. A clone shares everything and costs two
-//! reference counts. Later writes copy only the last few pieces of a file.
+//! [`file`] stores a file's bytes and `tree` stores the file and directory names; both track what is durable. This
+//! module provides the disk interface that nodes use and the fault injection that the simulation kernel uses. A clone
+//! of a disk shares all data with the original, so cloning only increments two reference counts. Later writes copy only
+//! the last few pieces of a file.
 //!
 //! The time cost of calls accumulates until the kernel collects it ([`SimDisk::take_cost`]). An append or a read costs
 //! 1 µs plus 1 µs per 64 KiB, an operation on names 5 µs, and a flush 500 µs by default. All costs are multiplied by
@@ -17,7 +18,8 @@
 //! **Unflushed data** is written back by the operating system after a delay (see [`write_back`]), or immediately by
 //! [`DiskFault::WrittenBack`].
 //!
-//! Left out: reordering within a file, except by [`Survives::AnySubset`]. A bad sector makes a whole file unreadable.
+//! Not modelled: reordering of writes within a file, except by [`Survives::AnySubset`]. As a simplification, a bad
+//! sector makes a whole file unreadable.
 
 mod entries;
 mod file;
@@ -44,7 +46,7 @@ use write_back::WriteBack;
 /// files. They are therefore freed only when their number exceeds both this threshold and 1/`PART` of all files.
 const GARBAGE: u32 = 64;
 const PART: u32 = 16;
-/// A read or write takes one additional microsecond each time it transfers this number of bytes.
+/// The disk's transfer rate: each block of this many bytes adds one microsecond to a read or write.
 const BYTES_PER_MICRO: u64 = 64 * 1024;
 const NAME_COST: u64 = 5;
 
@@ -56,7 +58,7 @@ struct Slot {
     /// The sequence number of the file's latest truncation in the file system journal. It is 0 if the file has not been
     /// truncated since the operating system last wrote the file back.
     truncated: u64,
-    /// The process incarnation that has the file open, or 0 if the file is closed.
+    /// The incarnation number of the process that has the file open, or 0 if the file is closed.
     opened_in: u32,
     /// Whether reading the file fails.
     unreadable: bool,
@@ -193,8 +195,9 @@ impl SimDisk {
         self.felt
     }
 
-    /// Simulates a power failure: the process ends, and unflushed data is lost except for what `survives` selects.
-    /// Files are processed in a fixed order. The number of calls to `draw` depends on the unflushed data.
+    /// Simulates a power failure: the process ends, and unflushed data is lost except for the data that `survives`
+    /// selects. Files are processed in a fixed order. `draw` supplies random numbers, and how often it is called
+    /// depends on the unflushed data.
     pub fn power_loss(&mut self, survives: Survives, draw: &mut dyn FnMut() -> u64) {
         self.catch_up();
         let journal = (self.journal == Journal::InOrder).then(|| self.journal_left(survives, draw));
@@ -279,8 +282,8 @@ impl SimDisk {
             }
             DiskFault::Wipe => {
                 self.tree = Arc::default();
-                // The wipe includes files that a running process has open, so every later use of an existing file
-                // handle fails.
+                // Wiping the disk also removes the files that a running process has open, so every later use of an
+                // existing file handle fails.
                 for slot in Arc::make_mut(&mut self.slots) {
                     *slot = Arc::default();
                 }

@@ -1,11 +1,11 @@
 //! Compressed storage for simulated files. A *piece* is the data of one append, and a *chunk* is a group of consecutive
 //! pieces that clones of a disk share.
 //!
-//! A piece of a log is a header and a body, and replicas share the bodies. For a small batch the overhead exceeds the
-//! data, and a long run holds millions of batches. A chunk of small batches is therefore packed once the next chunk is
-//! full: it keeps only its compressed bytes and the start of each piece. Replicas have identical chunks, so each packed
-//! chunk is stored once for all disks ([`Pool`]). Unpacking restores a piece exactly, except that its CRC must be
-//! verified again.
+//! In a log file, each piece consists of a batch header and a batch body, and replicas share the bodies in memory. For
+//! a small batch, the memory overhead of the piece exceeds its data, and a long run holds millions of batches. A chunk
+//! of small batches is therefore packed once the next chunk is full. A packed chunk keeps only its compressed bytes and
+//! the start of each piece. Replicas have identical chunks, so each packed chunk is stored once for all disks
+//! ([`Pool`]). Unpacking restores a piece exactly, except that its CRC must be verified again.
 
 use super::file::Piece;
 use super::shrunk::Shrunk;
@@ -38,8 +38,8 @@ const SMALL: u64 = 512;
 /// Most files never reach this size.
 const LONG: u64 = 512 * 1024;
 
-/// The codec for chunks of simulated files. The fastest is enough: the data is rarely read again, and one producer's
-/// batches are very similar.
+/// The compression codec for chunks of simulated files. The fastest codec is good enough: the data is rarely read
+/// again, and one producer's batches are very similar.
 const COMPRESSION: CompressionType = CompressionType::Snappy;
 
 /// A section of a file that holds the data of [`CHUNK`] consecutive appends (pieces).

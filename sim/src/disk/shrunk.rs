@@ -24,8 +24,9 @@ pub(super) struct Shrunk {
     end: u64,
 }
 
-/// A recently compressed chunk of a file, together with its uncompressed data. Other replicas recognize the
-/// uncompressed data by its memory address. Keeping the data here prevents that address from being reused.
+/// A recently compressed chunk of a file, together with its uncompressed data. Another replica with the same data can
+/// reuse the chunk, and finds it by the memory address of the uncompressed data. The uncompressed data is kept here so
+/// that its address cannot be reused for other data.
 struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,

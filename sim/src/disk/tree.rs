@@ -176,7 +176,8 @@ impl Tree {
         }
     }
 
-    /// Makes those directory operations durable whose sequence number in the file system journal is below `operation`.
+    /// Makes every directory operation durable that precedes the sequence number `operation` in the file system
+    /// journal.
     pub fn flush_before(&mut self, operation: u64) {
         for number in self.changed.clone() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);

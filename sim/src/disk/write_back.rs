@@ -8,8 +8,9 @@
 //! power failure, the disk computes whether a check would have written the file back by now ([`WriteBack::is_over`]).
 //! Because this is computed before every change, a write-back never includes changes that were made after it.
 //!
-//! Left out: memory pressure (`vm.dirty_ratio`), disks that fail in the meantime, and the journal's own commit
-//! interval, which is shorter on ext4. Names and lengths are written back as late as data.
+//! Not modelled: memory pressure (`vm.dirty_ratio`), disks that fail before the write-back, and the journal's own
+//! commit interval, which on ext4 is shorter than the write-back delay. In the simulator, file names and file lengths
+//! are written back with the same delay as file data.
 
 pub use crate::world::spec::EXPIRES_AFTER;
 
@@ -18,7 +19,7 @@ use kafka::time::{Micros, Time};
 /// The interval at which the operating system checks for data to write back.
 pub const LOOKS_EVERY: Micros = Micros::from_millis(5_000);
 
-/// A machine's current time and its write-back schedule.
+/// A machine's current time, and the schedule on which its operating system writes unflushed data to disk.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct WriteBack {
     /// The current virtual time.

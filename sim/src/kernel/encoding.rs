@@ -68,7 +68,7 @@ pub fn event(hash: &mut RunningHash, kind: EventKind, node: NodeId, at: Time, de
     hash.put_all([at.0, kind as u64 | u64::from(node.0) << 8 | u64::from(detail) << 32]);
 }
 
-/// Hashes which of a node's connections is meant: its [`Channel`] and the peer at the other end.
+/// Hashes the identity of one of a node's connections: its [`Channel`] and the peer at the other end.
 #[inline]
 pub fn channel(hash: &mut RunningHash, peer: NodeId, channel: Channel) {
     let (kind, number) = match channel {

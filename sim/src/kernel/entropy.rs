@@ -6,9 +6,9 @@
 //! or the number of values drawn before. An extra message therefore changes no other random value, and a fork of the
 //! simulation draws the same values as the original.
 //!
-//! Every message needs a latency. Its random word is addressed by the link and an 8 ms interval, and then mixed with
-//! the microsecond. A small cache keeps blocks of 16 neighbouring words. The cache is not simulation state: a clone
-//! starts with an empty cache.
+//! Every message needs a random latency. The link and the 8 ms interval in which the message is sent select one random
+//! word. That word is then mixed with the send time in microseconds. A small cache keeps blocks of 16 neighbouring
+//! words. The cache is not simulation state: a clone starts with an empty cache.
 //!
 //! Blocks are computed here one at a time, and a test compares them with `rand_chacha`. That crate computes four blocks
 //! after every seek, and most links carry too little traffic to use the other three.
@@ -101,7 +101,7 @@ fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
 }
 
 impl Entropy {
-    /// Creates the table of random words for a seed.
+    /// Creates the source of all random values for a run with this seed.
     pub fn new(seed: u64) -> Entropy {
         let bytes = ChaCha8Rng::seed_from_u64(seed).get_seed();
         let key = std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[index]));
@@ -191,7 +191,8 @@ mod tests {
             (0..2000).map(|n| (NodeId(n % 9), NodeId(n % 7), Time(u64::from(n) * 37_123))).collect();
         let forward: Vec<u64> =
             addresses.iter().map(|(from, to, at)| one.at(Domain::Latency, *from, *to, *at)).collect();
-        // Request the same random values in reverse order, with other values in between, and from a clone.
+        // Request the same random values again, in reverse order. Do so once with unrelated requests in between, and
+        // once from a clone of the generator. The values must not change.
         let mut fork = one.clone();
         for ((from, to, at), expected) in addresses.iter().zip(&forward).rev() {
             other.at(Domain::Latency, *to, A, Time(at.0 + 1));

@@ -73,7 +73,8 @@ impl RunningHash {
         self.put_named(bytes, 0);
     }
 
-    /// Appends a byte string to the hash input, prefixed with one 64-bit word that holds its length and `number`.
+    /// Appends a byte string to the hash input, after one 64-bit word that holds both the string's length and the
+    /// argument `number`.
     #[inline]
     pub fn put_named(&mut self, bytes: &[u8], number: i32) {
         assert!((bytes.len() as u64) < 1 << 32, "the length of a hashed byte string must fit in 32 bits");

@@ -84,8 +84,8 @@ impl Machine {
         }
     }
 
-    /// Clears the state that belongs to the process: its inbox, wake-up deadline, busy loop and counts of random
-    /// values.
+    /// Clears the state that belongs to the process: its inbox, its wake-up deadline, the state of its busy loop, and
+    /// the counts of the random values that it has drawn.
     pub fn clear(&mut self) {
         self.inbox.clear();
         self.deadline = None;
@@ -114,7 +114,8 @@ impl Machine {
         }
     }
 
-    /// Returns whether the process must handle its due wake-up before its first inbox entry.
+    /// Returns whether the process has a wake-up that is due, and must handle that wake-up before the first entry in
+    /// its inbox.
     pub fn wake_is_first(&self) -> bool {
         match (self.inbox.front(), self.due) {
             (Some(item), Some(due)) => due < item.at,
@@ -132,7 +133,7 @@ impl Machine {
 }
 
 impl Spin {
-    /// Returns the time at which the current iteration of a process's busy loop ends. That is `now` if an iteration
+    /// Returns the time at which the current iteration of a process's busy loop ends. Returns `now` if an iteration
     /// ends exactly at `now`.
     pub fn end_of_turn(self, now: Time) -> Time {
         self.since + Micros(now.since(self.since).0.div_ceil(self.cost.0) * self.cost.0)

@@ -7,9 +7,9 @@
 //! 3. Apply the step's effects in order ([`effects`]). Messages leave when the step's CPU time has elapsed.
 //! 4. Run the checkers on the step's changes, report to the recorder, and hash the event ([`hash`], [`encoding`]).
 //!
-//! Each random value is computed from what it is for ([`entropy`]), so an extra event changes no other random value. A
-//! `World` is `Clone`: a clone (fork) shares all large data with the original, and both reach the same hash if they get
-//! the same input.
+//! Each random value is computed from the seed and from the value's purpose ([`entropy`]), so an extra event changes no
+//! other random value. The simulated cluster (`World`) can be cloned, which is called forking. A clone shares all large
+//! data with the original, and both reach the same hash if they get the same input.
 
 mod boxes;
 pub mod calendar;

@@ -29,8 +29,8 @@ const CHORES: [&str; 6] = [
 ];
 const NODES: [&str; 7] =
     ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
-/// The profiler's labels for the inputs of a process that are not messages, such as timers. In the profiler's table,
-/// these come first, followed by one request and one response counter per API.
+/// The profiler's labels for the process inputs other than messages, such as timers. The profiler's table starts with
+/// the counters for these inputs. They are followed by one request counter and one response counter per API.
 const PLAIN: [&str; 5] = ["starts", "timers", "commands", "watches", "connections"];
 const INPUTS: usize = PLAIN.len() + 2 * ApiKey::ALL.len();
 
@@ -100,7 +100,7 @@ impl Probe {
         self.now.store(place, Relaxed);
     }
 
-    /// Takes one sample of the run's current activity.
+    /// Takes one profiler sample: increments the sample count of the activity that the run is performing now.
     pub fn look(&self) {
         self.counts[self.now.load(Relaxed)].looks.fetch_add(1, Relaxed);
     }

@@ -4,9 +4,9 @@
 //! payloads in a separate slab. [`Turns`] holds the time at which each node next needs the CPU, for its inbox or a
 //! deadline. It is a tournament tree with one leaf per node, so moving a deadline leaves no stale entry.
 //!
-//! `tie` is 0 unless simultaneous events are ordered at random. `sequence` orders keys with the same time and tie. The
-//! tie never reorders the packets of a connection, because the network gives each packet at least the tie of the
-//! previous packet.
+//! The tie-breaker `tie` is 0 unless simultaneous events are ordered at random. `sequence` orders keys that have the
+//! same time and tie-breaker. The tie-breaker never reorders the packets of a connection, because the network never
+//! gives a packet a lower tie-breaker than the previous packet.
 
 use kafka::time::Time;
 use std::cmp::Ordering;
@@ -33,7 +33,7 @@ impl Key {
         u128::from(self.at.0) << 64 | u128::from(self.order)
     }
 
-    /// Creates the sort key of an event. `sequence` counts the keys created in this run.
+    /// Creates the sort key of an event. `sequence` is a counter that increases with every key created in this run.
     #[inline]
     pub fn new(at: Time, tie: u16, sequence: u64) -> Key {
         assert!(sequence < 1 << SEQUENCE_BITS, "the event queue has run out of sequence numbers");
@@ -73,7 +73,8 @@ pub struct Queue<T> {
     free: Vec<u32>,
 }
 
-/// A heap entry: a sort key and the slab index of its payload. The earliest key compares greatest, and keys are unique.
+/// A heap entry: a sort key and the slab index of its payload. The order of entries is reversed, so that the max-heap
+/// returns the earliest key first. Keys are unique.
 #[derive(Copy, Clone, PartialEq, Eq)]
 struct Entry {
     key: Key,
@@ -156,8 +157,8 @@ impl<T> Queue<T> {
 #[derive(Clone, Default)]
 pub struct Turns {
     keys: Vec<Key>,
-    /// A tournament tree in an array. The root is at index 1, and each node's leaf is at index `width + node`. An inner
-    /// entry holds the winner of its two children, which is the simulated node with the earlier key.
+    /// A tournament tree, stored in an array. The root is at index 1. Each simulated node has a leaf, at index `width +
+    /// node`. An inner entry holds the winner of its two children: the simulated node with the earlier key.
     winners: Vec<u16>,
     width: usize,
 }

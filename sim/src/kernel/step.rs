@@ -470,8 +470,8 @@ impl World {
         let index = usize::from(node.0);
         let Kernel { scheduler, machines, .. } = &mut self.kernel;
         scheduler.turns.set(index, Key::NEVER);
-        // Ignore other nodes that are also in a busy loop. Any input from such a node interrupts this node's loop
-        // anyway.
+        // When looking for the next event, ignore other nodes that are also in a busy loop. If such a node sends this
+        // node an input, the input interrupts this node's loop anyway.
         let busy = machines.iter().enumerate().filter(|(_, machine)| machine.spin.is_none());
         let turns = busy.map(|(other, _)| scheduler.turns.get(other)).min().unwrap_or(Key::NEVER);
         let elsewhere = turns.min(scheduler.queue.next()).min(scheduler.calendar.next()).at;

@@ -14,7 +14,7 @@ pub struct Cell {
     pub until: Option<EventId>,
     /// The offsets, epoch and checksum of the batch.
     pub batch: BatchInfo,
-    /// The names under which the batch's records are printed.
+    /// The text that names the batch's records in the printed output.
     pub name: String,
 }
 

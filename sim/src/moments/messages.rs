@@ -1,7 +1,7 @@
 //! The messages that nodes sent during a run: sender, receiver, content and arrival.
 //!
-//! When a message arrives, it is identified by the simulator event that caused the arrival, because that is the event
-//! that sent the message. ZooKeeper pings are left out.
+//! An arriving message is matched to its entry in the list by the simulator event that caused the arrival. That event
+//! is the one that sent the message. ZooKeeper pings are not recorded.
 
 use super::Scene;
 use crate::trace::message_lines;
@@ -35,7 +35,7 @@ pub struct Message {
     pub to: NodeId,
     /// The index of the message's description in [`Messages::words`].
     pub words: usize,
-    /// Whether the message is routine traffic that carries no records and no change.
+    /// Whether the message is routine traffic, such as an empty fetch, that carries no records and no state change.
     pub is_idle: bool,
     /// Whether a fault held the message in the network.
     pub was_held: bool,

@@ -166,7 +166,7 @@ pub struct Scene<'a> {
 }
 
 impl Moments {
-    /// Starts recording the history of the cluster's state after event `last`.
+    /// Starts to record the history of the cluster's state. The history begins with the state after the event `last`.
     pub fn begin(&mut self, last: EventId, scene: Scene<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);
         self.lives = vec![Series::default(); scene.nodes.slots.len()];
@@ -327,7 +327,8 @@ impl Moments {
     fn measure(&mut self, event: EventId, scene: Scene<'_>) {
         for (index, slot) in scene.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);
-            // Skip mean rates: they change at every sample, and add nothing to the counts that they are computed from.
+            // Skip the `MeanRate` metrics. They change at every sample, and give no more information than the counts
+            // from which they are computed.
             for name in names_of(&slot.process).into_iter().filter(|name| !name.ends_with(".MeanRate")) {
                 let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
                 self.metrics.entry((node, name)).or_default().set(event, value);

@@ -35,7 +35,8 @@ pub enum OpenerEnd {
     Opening,
     /// The process was notified that the connection is established.
     Open,
-    /// The process closed the connection, was notified of its loss, or ended.
+    /// The connection is closed: the process closed it, the process was notified that it was lost, or the process
+    /// ended.
     Closed,
 }
 
@@ -95,7 +96,8 @@ pub struct Serving {
 /// One direction of a connection.
 #[derive(Clone, Default)]
 pub struct Lane {
-    /// The latest scheduled arrival time. Packets sent later must not arrive before it.
+    /// The arrival time of the last packet that was scheduled in this direction. Packets that are sent later must not
+    /// arrive before this time.
     pub last_arrival: Time,
     /// The tie-breaker of the last packet scheduled in this direction, which orders packets that arrive at the same
     /// time.

@@ -247,8 +247,8 @@ impl Network {
         let Some(connection) = self.connections.get(id).filter(|connection| !connection.broken) else {
             return; // The connection is already broken.
         };
-        // Drop the responses that an injected fault is holding back. The close would otherwise queue after them and
-        // reach the client late.
+        // Drop the responses that an injected fault is holding back. Otherwise the packet that closes the connection
+        // would queue behind these responses, and reach the client late.
         connection.lane(Direction::Backward).backlog.retain(|parked| parked.held_by.is_none());
         for direction in [Direction::Forward, Direction::Backward] {
             self.transmit(scheduler, id, direction, Packet::Close, at, Verdict::Send);
@@ -378,7 +378,8 @@ impl Network {
         Some((connection.acceptor, connection.channel))
     }
 
-    /// Sends the ApiVersions response on a connection that the machine accepted while its process was paused.
+    /// Sends the delayed ApiVersions response for a connection. The machine accepted the connection while the server
+    /// process was paused.
     pub(crate) fn greet(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
         if self.as_accepted(id).is_some() && self.as_opened(id).is_some() {
             self.transmit(scheduler, id, Direction::Backward, Packet::SynAck, at, Verdict::Send);

@@ -38,8 +38,8 @@ pub struct Links {
 struct Queue {
     /// The time at which all queued bytes have been sent.
     free_at: Time,
-    /// The connection that most recently queued a message on this link. The time is when the link starts to transmit
-    /// that connection's latest uninterrupted run of messages.
+    /// The connection that most recently queued a message on this link, and a start time. That connection may have
+    /// queued several messages in a row; the start time is when the link begins to transmit the first of them.
     last: Option<(ConnectionId, Time)>,
 }
 
@@ -125,8 +125,8 @@ impl Links {
         self.watched.extend(links.iter().map(|(from, to)| (number, *from, *to)));
     }
 
-    /// Returns whether no packet has been sent on a set of monitored links. The set is identified by the number that
-    /// was passed to `watch`.
+    /// Returns true if a set of monitored links has carried no packet since `watch` was called for it. `number` is the
+    /// number that was passed to `watch`.
     pub fn is_silent(&self, number: u32) -> bool {
         self.watched.iter().any(|(watch, ..)| *watch == number)
     }

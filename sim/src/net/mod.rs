@@ -45,15 +45,16 @@ pub use ends::{Arrival, Loss, Replied};
 /// for brokers and tools of all releases, and for the bootstrap connection of clients before 2.7.
 pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
 
-/// The operating system's connect timeout, used for producers and consumers. From 2.7 on, clients time out earlier.
+/// The operating system's connect timeout, used for producers and consumers. From Kafka 2.7 on, clients have their own
+/// connect timeout, which expires earlier.
 pub const SYSTEM_CONNECT_TIMEOUT: Micros = Micros(127_000_000);
 
 /// A packet on a connection. It is moved about a dozen times before it arrives, so messages are boxed.
 #[derive(Clone, Debug)]
 pub enum Packet {
-    /// Requests a connection.
+    /// A SYN packet, which requests a connection.
     Syn,
-    /// Accepts a connection.
+    /// A SYN-ACK packet, which accepts a connection.
     SynAck,
     /// Refuses a connection because no process is listening: an RST in reply to a SYN.
     Refused,

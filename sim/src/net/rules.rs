@@ -43,8 +43,8 @@ pub enum Verdict {
 }
 
 impl MessageRules {
-    /// Adds an injected fault (a rule) that holds, delays or drops matching messages. Rules that were added earlier
-    /// take precedence.
+    /// Adds a message rule: an injected fault that holds, delays or drops matching messages. If several rules match a
+    /// message, the rule that was added first applies.
     pub fn add(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = MessageRuleId(self.next);
         self.next += 1;

@@ -41,7 +41,7 @@ enum Question {
     /// Lists the releases, release-dependent rules, fault profiles and built-in scenarios, and returns the schema of
     /// scenario files.
     About {},
-    /// Returns the table of which built-in scenario fails in which release.
+    /// Returns a table that shows, for each built-in scenario, the Kafka releases in which the scenario fails.
     Matrix {},
     /// Returns the file text of a built-in scenario.
     Story { name: String },
@@ -55,7 +55,7 @@ enum Question {
     Releases { subject: Subject },
     /// Runs a scenario with a range of seeds.
     Seeds { subject: Subject, from: u64, count: u64 },
-    /// Runs random workloads and faults on the scenario's cluster.
+    /// Runs randomly generated workloads and faults on the cluster that the given scenario defines.
     Explore { subject: Subject, profile: String, from: u64, count: u64 },
     /// Finds the smallest scenario with the same failure.
     Shrink { subject: Subject },
@@ -140,8 +140,8 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
     }
 }
 
-/// Runs a scenario, and returns its result, its printed story and its JSON trace. The simulated cluster is dropped on
-/// return to save the browser's memory.
+/// Runs a scenario, and returns its result, the printed text that narrates the run, and its JSON trace. The simulated
+/// cluster is dropped on return to save the browser's memory.
 fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
     let result = run_kept(ready, first_era(ready), seed, None)?;
     Ok(json!({

@@ -15,8 +15,8 @@ use crate::why::case::Case;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`. First reports the
-/// parameters of the runs and any notices for the user, then reports the result of each scenario.
+/// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`. Progress goes to the
+/// callback `tell`: first the parameters of the runs and any notices for the user, then the result of each scenario.
 pub fn explore(
     subject: &Subject,
     profile: &str,

@@ -64,8 +64,8 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
     })
 }
 
-/// Parses the result that an operation had on the real cluster: `"ok"`, an error, or one of these per partition. If
-/// there are several errors, the first is used.
+/// Parses the result that an operation had on the real cluster. The result is `"ok"` or an error, given either once or
+/// for each partition. If there are several errors, the first is used.
 fn outcome(at: &At<'_>) -> Result<String, Found> {
     if at.value.is_string() {
         return match at.text()? {

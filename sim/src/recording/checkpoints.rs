@@ -24,7 +24,7 @@ type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
 #[derive(Clone, Default, Debug)]
 pub(super) struct LateCheckpoints {
     current: Checkpoints,
-    /// The high watermark that each rewritten checkpoint had before its last write.
+    /// For each rewritten checkpoint, the high watermark that it held before it was last written.
     previous: Checkpoints,
 }
 
@@ -42,9 +42,9 @@ impl LateCheckpoints {
             .extend(before.into_iter().filter(|(replica, offset)| current.get(replica) != Some(offset)));
     }
 
-    /// Checks whether a race explains why a checkpointed high watermark differs between the simulated and the real
-    /// cluster. In that race, the real checkpoint file was read just before the follower rewrote it. If the race
-    /// explains the difference, returns a description of the race.
+    /// Checks whether a checkpointed high watermark differs between the simulated and the real cluster only because of
+    /// a race: the real checkpoint file was read just before the follower rewrote the file. If so, returns a
+    /// description of the race.
     pub fn explain(&self, player: &Player<'_>, about: &About, recorded: &str) -> Option<String> {
         let About::HighWatermark(of, broker) = *about else { return None };
         let config =

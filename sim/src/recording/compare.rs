@@ -33,9 +33,9 @@ pub const BUDGET: u32 = 1500;
 /// find timings with which the simulator matches the recording. A KRaft cluster has more processes than a ZooKeeper
 /// cluster, but fewer races.
 pub const BUDGET_OF_QUORUM: u32 = 300;
-/// The limit on the work of searching for timings that match one recording of a real cluster. Work is the number of
-/// simulated events, plus the state values read while waiting for the cluster to become stable. This much takes a few
-/// seconds.
+/// The maximum work to spend on finding timings with which the simulator matches one recording of a real cluster. Work
+/// is the number of simulated events, plus the number of state values that are read while waiting for the cluster to
+/// become stable. Reaching this limit takes a few seconds of real time.
 const WORK: u64 = 3_000_000;
 
 /// The result of comparing a recording of a real cluster with the simulated cluster.
@@ -72,8 +72,8 @@ pub fn compare(recording: &Recording) -> Comparison {
     compare_within(recording, budget)
 }
 
-/// Like [`compare`], but limits the search for timings with which the simulator matches the recording. The search
-/// replays at most `budget` recorded steps in total.
+/// Like [`compare`], but with a limit on retries. The comparison replays recorded steps with different timings until
+/// the simulator matches the recording. It performs at most `budget` step replays in total.
 ///
 /// # Panics
 /// If `budget` is 0.

@@ -55,7 +55,7 @@ pub enum About {
     OtherReplicas(TopicPartition),
     /// The `.txnindex` of a partition's leader.
     AbortedIndex(TopicPartition),
-    /// The `.txnindex` files of a partition's followers that differ from the leader's.
+    /// The `.txnindex` files of a partition's followers, for each follower whose index differs from the leader's index.
     OtherIndexes(TopicPartition),
     /// The records that were appended to `__transaction_state` during one recorded step.
     TransactionState,

@@ -66,7 +66,7 @@ pub struct Recording {
 pub struct Start {
     /// The id of the active controller.
     pub active: i32,
-    /// Brokers that were fenced.
+    /// The brokers that were fenced when the recording started.
     pub fenced: Vec<i32>,
 }
 

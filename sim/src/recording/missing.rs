@@ -10,7 +10,7 @@ pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     let joins = |(name, value): &(String, String)| {
         name == "controller.quorum.auto.join.enable" && value.trim().eq_ignore_ascii_case("true")
     };
-    // `controller.quorum.auto.join.enable` matters only if a controller stops being a voter.
+    // The setting `controller.quorum.auto.join.enable` affects the replay only if a controller stops being a voter.
     let loses_vote =
         |operation: &Operation| matches!(operation, Operation::RemoveVoter(_) | Operation::WipeAndFormat(_));
     let mut operations = recording.steps.iter().flat_map(|step| &step.operations);

@@ -39,7 +39,8 @@ pub enum Operation {
     CreateTopic {
         /// The name of the topic.
         topic: Topic,
-        /// `Ok` has the replicas of each partition. `Err` has the partition count and the replication factor instead.
+        /// The replica assignment. `Ok` lists the replicas of each partition. `Err` is not an error: it gives only the
+        /// partition count and the replication factor.
         assignment: Result<Vec<Vec<i32>>, (i32, i16)>,
         /// The settings of the topic.
         settings: Vec<(String, String)>,
@@ -95,7 +96,8 @@ pub enum Operation {
     Reassign(BTreeMap<TopicPartition, Option<Vec<i32>>>),
     /// The ongoing reassignments are listed.
     ListReassignments,
-    /// A new consumer reads a partition from the beginning. The flag says whether the end offset was recorded.
+    /// A new consumer reads a partition from the beginning. The `bool` is true if the recording includes the end offset
+    /// that the consumer saw.
     ReadAll(TopicPartition, bool),
     /// The replica directories on each broker's disk are listed.
     Directories,
@@ -181,8 +183,8 @@ pub(super) struct Reader<'a> {
     pub client_era: &'a Era,
     pub brokers: &'a [i32],
     pub controllers: &'a [i32],
-    /// The consumer group of the latest `join` operation. A `describe_group` operation names no group, and uses this
-    /// one.
+    /// The consumer group of the latest `join` operation. A `describe_group` operation does not name a group, so it
+    /// describes the group that is stored here.
     pub group: RefCell<String>,
     /// The names of the producers created so far.
     pub producers: RefCell<BTreeSet<String>>,

@@ -24,7 +24,7 @@ pub enum TransactionOperation {
     Call(String, TransactionCall),
     /// The named producer sends records one at a time, each after the previous send has completed.
     Send(String, Vec<(TopicPartition, String)>),
-    /// Offsets of a group are committed with the transaction.
+    /// A producer adds a consumer group's offsets to its transaction, so that they are committed with the transaction.
     SendOffsets {
         /// The name of the producer.
         by: String,

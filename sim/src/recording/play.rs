@@ -1,4 +1,4 @@
-//! Replays the operations that were recorded on a real cluster on a simulated cluster.
+//! Replays a real cluster's recorded operations in the simulator.
 //!
 //! 1. With ZooKeeper, the broker that the recording shows as the first controller starts first, as in a scenario.
 //!    `play_quorum` covers what differs with KRaft.
@@ -214,8 +214,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Waits until the cluster's state has not changed for a second. If `wait` is set, also waits for sessions to
-    /// expire and for other delayed effects of the step.
+    /// Waits until the cluster's state has stayed unchanged for one second. If `wait` is set, also waits for sessions
+    /// to expire and for other delayed effects of the recorded step.
     fn settle(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
@@ -233,7 +233,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Returns whether every broker that is down has lost its registration.
+    /// Returns whether the broker registration of every stopped broker has been removed.
     fn no_dead_sessions(&self) -> bool {
         let look = Look(&self.world);
         self.recording

@@ -74,7 +74,8 @@ impl<'a> Player<'a> {
         player
     }
 
-    /// Waits until every broker is ready. If the recorded cluster was new, its whole metadata log is compared.
+    /// Waits until every broker is ready. If the real cluster was new when the recording started, the metadata log is
+    /// later compared from its beginning.
     fn wait_for_brokers(&mut self) {
         let serves = |player: &Player<'_>| {
             let look = Look(&player.world);

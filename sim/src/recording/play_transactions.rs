@@ -42,8 +42,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const ISOLATION_LEVELS: [&str; 2] = ["read_uncommitted", "read_committed"];
 /// The maximum time to wait until the registered brokers are exactly the running brokers.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// The extra time that a replay waits before it reads the simulated cluster's state. It is used to test whether the
-/// recording script read the real cluster's state late.
+/// The extra time that a replay can wait before it reads the simulated cluster's state. The replay tries this wait in
+/// case the recording script read the real cluster's state late.
 const LATER: Micros = Micros::from_millis(5000);
 /// When a recording is replayed, a consumer is assumed to have read all records once it has received nothing for this
 /// long.
@@ -76,8 +76,9 @@ pub(super) struct TransactionReplayState {
 }
 
 /// Returns the brokers that may have been the first controller of the real ZooKeeper cluster, most likely first. Most
-/// recordings name the controller, but recordings of transactions do not. In that case the candidates are the first
-/// broker that the recording never stops, and then all brokers that it does stop.
+/// recordings name the controller, but recordings of transactions do not. For such a recording, the most likely
+/// candidate is the first broker that keeps running throughout the recording. The other candidates are all brokers that
+/// are stopped at some point.
 pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     let shown = recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::Controller));
     let shown = shown.and_then(|id| id.parse().ok()).filter(|id| recording.brokers.contains(id));
@@ -99,7 +100,8 @@ pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
 }
 
 impl Player<'_> {
-    /// Creates the internal topics with the recorded coordinators as their leaders.
+    /// Creates `__transaction_state` and `__consumer_offsets`. Their leaders are the brokers that were the coordinators
+    /// on the recorded real cluster.
     pub(super) fn make_coordinators(&mut self) {
         let Some(coordinators) = self.recording.coordinators else { return };
         let brokers = &self.recording.brokers;
@@ -356,8 +358,8 @@ impl Player<'_> {
         }
     }
 
-    /// Discards the WriteTxnMarkers requests that these network fault rules hold back, if the coordinator that sent
-    /// them is down.
+    /// Discards held WriteTxnMarkers requests whose sending coordinator is down. `held` lists the injected network
+    /// faults that hold the requests.
     fn drop_markers_of_dead_coordinators(&mut self, held: &[(i32, MessageRuleId)]) {
         let nodes = &self.world.nodes;
         let connections = &mut self.world.kernel.network.connections;

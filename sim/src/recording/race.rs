@@ -17,8 +17,8 @@ use std::fmt;
 pub(super) struct Race {
     /// The delay before the step starts.
     pub later: Micros,
-    /// The delay before a step of a KRaft or transaction recording is replayed. It changes when the step happens
-    /// relative to periodic timers such as heartbeats.
+    /// How long the replay waits before it starts a recorded step, in recordings of KRaft clusters or of transactions.
+    /// The wait shifts the step relative to periodic timers such as heartbeats.
     pub phase: Micros,
     /// The node or links that are slowed down during the step.
     pub slow: Option<Slow>,
@@ -59,7 +59,8 @@ pub(super) enum Pace {
 /// outcome as in the real cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Drawn {
-    /// The outcome of KRaft quorum elections. Holds the controller that won on the real cluster, if any.
+    /// The outcome of KRaft quorum elections. The value is the id of the controller that won on the real cluster, if
+    /// any.
     Election(Option<i32>),
     /// The broker at which the replica placement of a new topic starts.
     Placement,
@@ -102,10 +103,11 @@ pub(super) enum Slow {
 pub(super) const SLOWER: Micros = Micros::from_millis(150);
 /// The factor by which the CPU of a slowed broker is slower.
 pub(super) const BUSIER: u32 = 2000;
-/// The number of different delays to try before replaying a step that was recorded on a real cluster. Each delay
-/// changes when the step happens relative to periodic timers such as heartbeats.
+/// The number of different start delays to try for a step that was recorded on a real cluster. Starting the step later
+/// shifts it relative to periodic timers such as heartbeats.
 const PHASES: u64 = 8;
-/// The increment between the delays that are tried before a recorded step is replayed.
+/// A recorded step is replayed several times, each time with a later start. This is the difference between one start
+/// delay and the next.
 pub(super) const PHASE: Micros = Micros::from_millis(270);
 
 impl Race {
@@ -115,8 +117,8 @@ impl Race {
 }
 
 impl Race {
-    /// Describes how this timing differs from the default, such as by a slow link. Returns `None` for the default
-    /// timing.
+    /// Describes how these replay timings differ from the default timings, for example that one link is slow. Returns
+    /// `None` for the default timings.
     pub fn in_words(&self) -> Option<String> {
         (!self.is_free()).then(|| self.to_string())
     }
@@ -224,8 +226,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let is_fault = operations().any(has_delayed_effects);
     if operations().any(|operation| matches!(operation, Operation::Produce { .. })) {
         all.push(Race { same_client: true, ..plain.clone() });
-        // A producer sends its Metadata request on an existing connection, which may be the connection to the paused
-        // broker.
+        // A reused producer sends its Metadata request on an existing connection. If a broker is paused, that
+        // connection may lead to the paused broker.
         let paused = step.then.as_ref().and_then(|then| then.facts.get(&About::Paused));
         if paused.is_some_and(|paused| *paused != facts::list([])) {
             all.push(Race { same_client: true, refresh_is_due: true, ..plain.clone() });
@@ -244,7 +246,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         _ => Vec::new(),
     });
     all.extend(leaving.map(|broker| Race { slow: Some(Slow::Leave(broker)), ..plain.clone() }));
-    // The start order decides which broker becomes the controller and in which order followers rejoin.
+    // The order in which brokers start decides which broker becomes the controller, and in which order followers
+    // rejoin.
     let together = operations().filter_map(|operation| match operation {
         Operation::Restart { brokers, .. } if (2..=4).contains(&brokers.len()) => Some(brokers),
         _ => None,

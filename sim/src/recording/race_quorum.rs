@@ -1,5 +1,5 @@
-//! The races of a KRaft cluster: quorum elections, the replica placement of a new topic, which follower rejoins first,
-//! and the timer phase at which a fault happens.
+//! The races in a KRaft cluster: which controller wins a quorum election, where the replicas of a new topic are placed,
+//! which follower rejoins first, and when a fault happens relative to periodic timers.
 
 use super::facts::About;
 use super::file::{Recording, Step};
@@ -7,11 +7,12 @@ use super::operation::Operation;
 use super::race::{Drawn, PHASE, Pace, Race, ReadTime, Slow};
 use kafka::time::Micros;
 
-/// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. With
-/// three controllers, a controller that is able to win an election wins it with about half of the seeds.
+/// The number of random seeds that are tried to reproduce a real cluster's quorum election or replica placement. In a
+/// quorum of three controllers, about half of the seeds elect the wanted controller, provided that this controller can
+/// win at all.
 const DRAWS: u64 = 12;
-/// The number of different delays that are tried before a recorded step is replayed. Together the delays cover the
-/// broker heartbeat interval of two seconds.
+/// The number of different start delays to try when a recorded step is replayed. Together the delays cover the broker
+/// heartbeat interval of two seconds.
 const PHASES: u64 = 8;
 /// The start-up times to try when a recorded broker restart is replayed. A real broker's JVM takes a few seconds to
 /// start.

@@ -61,7 +61,8 @@ pub fn shown(recording: &Recording, all: &[Shown]) -> String {
     text
 }
 
-/// Shortens two texts so that both start a little before their first difference.
+/// Shortens two texts for display. Each result starts a few characters before the first position at which the texts
+/// differ.
 fn shortened(one: &str, other: &str) -> (String, String) {
     let same = one.chars().zip(other.chars()).take_while(|(one, other)| one == other).count();
     let skip = same.saturating_sub(CONTEXT);

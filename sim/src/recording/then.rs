@@ -21,7 +21,7 @@ pub struct Seen {
     pub after: i64,
 }
 
-/// A section of the real cluster's state that a recording file lists completely.
+/// A section of the real cluster's state, such as all logs of a topic, for which a recording file lists every value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Whole {
     /// The state znodes of all partitions of a topic.
@@ -34,8 +34,8 @@ pub enum Whole {
     All(Kind),
 }
 
-/// A kind of cluster state, in a recording of a real KRaft cluster. A recording lists either all values of a kind or
-/// none.
+/// A kind of cluster state, such as replica logs, in a recording of a real KRaft cluster. For each kind, a recording
+/// lists either all values or no values.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The partition states after replaying the metadata log.

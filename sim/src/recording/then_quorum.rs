@@ -1,8 +1,8 @@
 //! Parses the recorded state of a KRaft cluster: the quorum, registrations, the metadata log and partition states.
 //!
-//! The cluster is older than the recording, so quorum epochs and broker epochs are only meaningful relative to each
-//! other. A controller's epoch is compared as "the newest epoch" or "an older epoch". Broker epochs are not compared,
-//! but the records that contain them are.
+//! The real cluster was already running before the recording started, so quorum epochs and broker epochs are only
+//! meaningful relative to each other. A controller's epoch is compared as "the newest epoch" or "an older epoch".
+//! Metadata records that contain a broker epoch are compared without that epoch.
 
 use super::facts::{self, About, NOTHING};
 use super::metadata_log::Appended;
@@ -31,7 +31,7 @@ pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     }
     if let Some(quorum) = at.get("quorum") {
         self::quorum(&quorum, seen)?;
-        // The recording of a real KRaft cluster lists all logs and partitions.
+        // If a recording of a real KRaft cluster lists logs or partitions, it lists all of them.
         if let Some(replicas) = at.get("replicas") {
             seen.whole(Whole::All(Kind::Logs));
             replicas.entries()?;

@@ -1,6 +1,7 @@
 //! Formats the transaction state of a cluster, in the same way for a recording and for the simulated cluster.
 //!
-//! The recorded cluster is older than the recording, so some numbers are made relative to the first one observed:
+//! The real cluster was already running before the recording started, so its ids, offsets and epochs differ from the
+//! simulated ones. These numbers are therefore made relative to the first one observed:
 //!
 //! - Producer ids are numbered in order of appearance: `P1`, `P2`. This maps the recorded and simulated ids one to one
 //!   over the whole recording.
@@ -64,7 +65,7 @@ pub(super) struct BatchShown {
 pub(super) enum Holds {
     /// The values of ordinary records.
     Values(Vec<String>),
-    /// A transaction marker: its type, and the epoch of the coordinator that sent it.
+    /// A transaction marker: its type, and the epoch of the coordinator that sent the marker.
     Marker(String, i64),
     /// Formatted offset commits.
     Offsets(Vec<String>),

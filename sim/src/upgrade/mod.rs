@@ -1,10 +1,10 @@
-//! The upgrade report: every behaviour in which two releases differ ([`kafka::fixes`]), and the built-in scenarios
-//! (stories) that show the differences.
+//! The upgrade report. It lists every behaviour in which two releases differ ([`kafka::fixes`]), and the built-in
+//! scenarios that show the differences.
 //!
-//! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other rule changes, and defaults.
-//! 2. `stories` looks for a built-in scenario that ends differently because of a change. It runs the scenario in both
-//!    releases, and once more in the newer release with the changed rule set to its old value. The report names the
-//!    scenario only if that rule causes the difference.
+//! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other changes of behaviour, and defaults.
+//! 2. `stories` looks for a built-in scenario that ends differently because a release-dependent rule changed. It runs
+//!    the scenario in both releases. It then runs the scenario again in the newer release, but gives that rule the
+//!    value from the older release. The report names the scenario only if that rule causes the difference.
 //! 3. `report` formats the result as text or JSON.
 
 mod report;
@@ -68,8 +68,8 @@ const KINDS: [ConfigKind; 4] =
 impl Upgrade {
     /// Compares two releases.
     pub fn between(from: Release, to: Release) -> Upgrade {
-        // If one release supports only ZooKeeper, and the other release supports ZooKeeper too, assume that the cluster
-        // uses ZooKeeper in both releases.
+        // If both releases support ZooKeeper and the older release does not support KRaft, assume that the cluster uses
+        // ZooKeeper in both releases.
         let keeps_zookeeper =
             from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum();
         let flaws = |had: Release, has: Release| {
@@ -81,8 +81,9 @@ impl Upgrade {
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
-        // A bug may have been introduced after the older release, and fixed before the newer one. The two releases then
-        // behave the same, although the release-dependent rule that models the bug has different values in them.
+        // A bug may have been introduced after the older release, and fixed before the newer release. Neither release
+        // then has the bug, so they behave the same. The release-dependent rule that models the bug still has a
+        // different value in each release.
         let is_past = |rule: &str, value: &RuleValue| {
             let came_later =
                 |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);

@@ -1,8 +1,9 @@
-//! Finds built-in scenarios (stories) that end differently because of an upgrade.
+//! Finds built-in scenarios that end differently because of an upgrade.
 //!
-//! A built-in scenario is a candidate for demonstrating a Kafka issue if its `read` list names the issue. It is also a
-//! candidate if the list names a release-dependent rule, and this issue is the only one that changes the rule in the
-//! upgrade. (A scenario about one change of a rule says nothing about the rule's other changes.)
+//! A built-in scenario is a candidate for demonstrating a Kafka issue if the scenario's `read` list (its further
+//! reading) names the issue. The scenario is also a candidate if that list names a release-dependent rule, and no other
+//! issue changes that rule in the upgrade. (If several issues change a rule, a scenario about one of the issues says
+//! nothing about the others.)
 //!
 //! Each candidate is run in both releases. If the results differ, the candidate is run again in each release, but with
 //! the issue's rules set to their values from the other release. If that changes neither result, the difference has a
@@ -63,7 +64,7 @@ impl RunSummary {
         RunSummary::within(MOST_EVENTS, ready, release, rules, old)
     }
 
-    /// Like `of`, with a limit of `events` events.
+    /// Like `of`, but the run may handle at most `events` simulator events.
     fn within(
         events: u64,
         ready: &ValidScenario,
@@ -100,8 +101,8 @@ impl RunSummary {
         })
     }
 
-    /// Describes the results of two runs by their violations and losses. If those are equal in both runs, describes the
-    /// client statistics instead.
+    /// Returns a description of each of two runs, to show how they differ. The description is the run's violated
+    /// properties and lost records. If those are equal in both runs, it is the run's client statistics instead.
     fn apart(one: &RunSummary, other: &RunSummary) -> [String; 2] {
         match one.judged == other.judged {
             true => [one.clients.clone(), other.clients.clone()],
@@ -134,7 +135,8 @@ fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
 pub(crate) struct Effect {
     /// Whether the result for clients is worse after the upgrade.
     pub is_worse: bool,
-    /// The release-dependent rules that each change the scenario's result when only that one rule is changed.
+    /// The release-dependent rules that cause the difference. Changing any one of them alone changes the scenario's
+    /// result.
     pub rules: Vec<&'static str>,
 }
 
@@ -160,7 +162,7 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
-/// Finds, by bisection, each release-dependent rule that alone is enough to make the predicate `is_so` true.
+/// Finds, by bisection, every release-dependent rule for which `is_so` returns true when it is given only that rule.
 fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),

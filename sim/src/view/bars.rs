@@ -1,5 +1,5 @@
-//! Renders the results of `trial sweep` as an HTML page, with bars for each value of the setting: what happened to the
-//! records, and how long clients waited.
+//! Renders the results of `trial sweep` as an HTML page. For each value of the varied setting, the page has bars that
+//! show what happened to the records and how long clients waited.
 
 use super::page::{escaped, filled};
 use crate::scenario::sweep::{Bars, Row};

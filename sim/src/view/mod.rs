@@ -1,6 +1,7 @@
 //! Renders a finished run as a self-contained HTML page, or as data for other programs.
 //!
-//! 1. A [`ViewModel`] has the data to show: the history of the cluster's state, the story of the run, and the result.
+//! 1. A [`ViewModel`] has the data to show: the history of the cluster's state, the text that narrates the run, and
+//!    the run's result.
 //! 2. [`trace`] writes the view model as JSON, in the format of `docs/trace.md`. [`page`] combines that JSON with the
 //!    files of `sim/page/` into one page.
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
@@ -64,17 +65,17 @@ pub struct End {
     pub is_broken: bool,
     /// The client statistics of the run, as text.
     pub clients: String,
-    /// The final state of the records, one row each: the record's name, the result that its application received, the
-    /// brokers that have a copy, and whether it was kept or lost.
+    /// The final state of the produced records, one row each. The columns are the name under which the record is
+    /// printed, the result of its `send()` call, the brokers that have a copy, and whether the record was kept or lost.
     pub audit: Vec<[String; 4]>,
 }
 
-/// The lines in the story of a run that describe the events which led to a failure.
+/// The events that led to a failure, given as lines of the text that narrates the run.
 #[derive(Clone, Debug)]
 pub struct Causes {
     /// The name of the failure, such as the name of a violated property.
     pub of: String,
-    /// The indexes, in the story of the run, of the lines that led to the failure.
+    /// The lines that describe the events which led to the failure, as indexes into `ViewModel::story`.
     pub places: Vec<usize>,
 }
 
@@ -86,7 +87,7 @@ pub struct ViewModel<'a> {
     pub world: &'a World,
     /// The timeline of the cluster's state during the run.
     pub moments: &'a Moments,
-    /// The lines that tell the story of the run.
+    /// The lines of text that narrate the run.
     pub story: Vec<Told>,
     /// The result of the run; `None` for a replayed recording of a real cluster, which has no such result.
     pub end: Option<End>,
@@ -166,7 +167,8 @@ fn kept(world: &World) -> &Moments {
     world.moments.as_deref().expect("the run recorded its timeline")
 }
 
-/// Returns the release-dependent rules that decided some behaviour in the run, except those already in `named`.
+/// Returns the release-dependent rules that the run consulted to decide how Kafka behaves. Rules that are already in
+/// `named` are left out.
 fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()

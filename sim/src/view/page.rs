@@ -38,7 +38,8 @@ pub fn page(trace: &Value) -> String {
     filled(MARK, PAGE, parts)
 }
 
-/// Returns `mark` followed by the template, with its placeholders replaced. `parts` must be in template order.
+/// Returns the text `mark`, followed by the template `page` with its placeholders replaced. `parts` must list the
+/// placeholders in the order in which they appear in the template.
 pub(super) fn filled(mark: &str, page: &str, parts: &[(&str, String)]) -> String {
     let mut whole = String::from(mark);
     let mut rest = page;

@@ -1,4 +1,4 @@
-//! The lines that tell the story of a run on the HTML page. Each line names a simulator event; when the line is
+//! The lines of text that narrate a run on the HTML page. Each line refers to a simulator event. When the line is
 //! selected, the page shows the cluster's state after that event.
 
 use crate::checkers::Violation;
@@ -11,7 +11,7 @@ use crate::world::nodes::Nodes;
 use kafka::time::Time;
 use serde_json::Value;
 
-/// The kind of a line in the story of a run.
+/// The kind of a line in the text that narrates a run, such as a step heading or a reported event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The start of a scenario step.
@@ -45,19 +45,19 @@ impl Kind {
     }
 }
 
-/// A line in the story of a run, as the HTML page shows it.
+/// One line of the text that narrates a run on the HTML page.
 #[derive(Clone, Debug)]
 pub struct Told {
     /// The simulator event that belongs to this line: the HTML page shows the cluster as it was after this event.
     pub event: EventId,
-    /// The virtual time of the line.
+    /// The virtual time that belongs to this line of the text that narrates the run.
     pub at: Time,
     /// The kind of the line.
     pub kind: Kind,
-    /// The name of the node that a line of the run's story is about. If the line is about the controller on that node,
-    /// this is the controller's name.
+    /// The name of the node that this line is about. If the line is about the controller that runs on that node, this
+    /// is the controller's name.
     pub who: String,
-    /// The index of the node that reported the line.
+    /// The index of the node that reported the event which this line describes.
     pub node: Option<usize>,
     /// The text of the line.
     pub text: String,
@@ -67,8 +67,8 @@ pub struct Told {
     pub facts: Value,
 }
 
-/// Builds the lines of the run's story for the HTML page. Also returns, for each entry of the trace recorder, the index
-/// of its line.
+/// Builds the lines of text that narrate the run on the HTML page. Also returns, for each entry of the trace recorder,
+/// the index of the line that was made from the entry.
 pub(super) fn told(
     recorder: &Recorder,
     nodes: &Nodes,
@@ -78,8 +78,8 @@ pub(super) fn told(
     let entries = recorder.entries();
     let mut story: Vec<Told> = Vec::new();
     let mut places = Vec::new();
-    // Some entries of a run's story, such as remarks by the scenario's author, come from no simulator event. Such an
-    // entry uses the event of the preceding line.
+    // Some lines in the text that narrates a run, such as remarks by the scenario's author, come from no simulator
+    // event. Such a line uses the event of the preceding line.
     let mut now = moments.first;
     for (index, entry) in entries.iter().enumerate() {
         let plain = |event: EventId, kind: Kind, text: String| Told {
@@ -128,7 +128,7 @@ pub(super) fn told(
                 let text = format!("{property}\n{}", report.join("\n"));
                 Some(Told { at: *at, ..plain(now, Kind::Violated, text) })
             }
-            // Log tables are left out, because the page draws the logs itself.
+            // Skip the tables of replica logs that the text output has, because the HTML page draws the logs itself.
             Entry::Table { .. } => None,
         };
         places.push(told.as_ref().map(|_| story.len()));
@@ -137,9 +137,10 @@ pub(super) fn told(
     (story, places)
 }
 
-/// Returns the last simulator event that precedes the next scenario step or reported event in `entries`. The HTML page
-/// shows the cluster's state after the returned event. As a result, selecting a step's heading shows the state before
-/// the step takes effect, and selecting an author's remark shows everything that happened before the remark.
+/// Returns the simulator event that the HTML page uses for a step heading or for a remark by the scenario's author.
+/// This is the last event before the next scenario step or reported event in `entries`. The page shows the cluster's
+/// state after the returned event. Selecting a step's heading therefore shows the state before the step takes effect,
+/// and selecting a remark shows everything that happened before the remark.
 fn before(entries: &[Entry], moments: &Moments) -> EventId {
     let last = moments.last_until(Time::NEVER);
     let mut until = last;

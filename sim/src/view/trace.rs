@@ -227,8 +227,8 @@ fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
     if let Some((name, value)) = told.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
-    // Copy the trace event's fields to the key `fact` of the line's JSON object, but leave out the fields that the line
-    // already has.
+    // Store the trace event's fields under the key `fact` in the JSON object for this line of output. Leave out the
+    // fields that this JSON object already has, such as `time` and `node`.
     if let Value::Object(facts) = &told.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts

@@ -49,8 +49,8 @@ pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
                 Commits::AfterWorkAsync => 3,
             };
             let (once, pauses) = (u64::from(processing.once_per_key), u64::from(processing.pauses));
-            // Packs the fields as the function `head` does, but into a `u64`, because the value does not fit a 32-bit
-            // `usize`.
+            // Pack the fields into one word, in the layout that the function `head` uses. `head` cannot be called here:
+            // it takes a `usize`, and the value is too large for a `usize` on 32-bit platforms.
             let threads = u64::from(processing.threads) | once << 32 | pauses << 33;
             hash.put(15 | u64::from(commits) << 8 | threads << 16);
             hash.put(processing.per_record.0);
