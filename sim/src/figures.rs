@@ -33,9 +33,10 @@ pub struct Figures {
     pub unanswered: u64,
     /// The number of records that the scenario wanted to send, but that were never sent.
     pub never_sent: u64,
-    /// The number of `written` records that are lost.
+    /// The number of records that are counted in `written` but were lost.
     pub lost: u64,
-    /// The number of `lost` records that were sent with `acks=0`. Most of these were never appended to a log.
+    /// The number of records that are counted in `lost` and were sent with `acks=0`. Most of these were never appended
+    /// to a log.
     pub lost_unconfirmed: u64,
     /// The number of acknowledged records (counted in `written`) whose transaction was aborted.
     pub aborted: u64,
@@ -123,8 +124,8 @@ impl Figures {
         }
     }
 
-    /// Returns the number of records that count as written, minus the lost records that were sent with `acks=0`. Those
-    /// are excluded because they may never have been appended to a log.
+    /// Returns the number of records that were acknowledged or were sent with `acks=0`, excluding the `acks=0` records
+    /// that are lost. The excluded records may never have been appended to a log.
     pub fn really_written(&self) -> u64 {
         self.written - self.lost_unconfirmed
     }
@@ -194,7 +195,7 @@ impl Figures {
         told.into_iter().flatten().collect()
     }
 
-    /// Describes how many records were written, as reported to their producers.
+    /// Returns a phrase that says how many records were written, from the producers' point of view.
     fn written_in_words(&self) -> String {
         let how = match self.unconfirmed {
             0 => "written",
@@ -204,7 +205,7 @@ impl Figures {
         format!("{} of {} {how}", self.written, self.wanted())
     }
 
-    /// Describes how many distinct records were read, and how many of them more than once.
+    /// Returns a phrase that says how many distinct records were read, and how many of them were read more than once.
     fn read_in_words(&self) -> Option<String> {
         let Figures { read_once, read_again, .. } = *self;
         let written = self.written - self.aborted - self.open;
@@ -284,7 +285,8 @@ impl Figures {
             // With acks=0 a record may be lost before it is written.
             told.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " later" }));
         }
-        // The summary prints failures in capitals. Aborted records are not a failure, so they are in lower case.
+        // The summary of a run prints failures in upper case. Aborted records are not a failure, so the word "aborted"
+        // is in lower case.
         if self.aborted > 0 {
             told.push(format!("{} aborted", self.aborted));
         }

@@ -16,8 +16,9 @@
 //! broker until its session expires or `replica.lag.time.max.ms` passes. Only leaders report that metric, so it omits
 //! partitions without a leader.
 //!
-//! Not measured: the effect of held or dropped messages on a leader, slow leaders, and partitions that never had a
-//! leader. Nothing is measured if the checkers are disabled. The measurements do not affect the hash of a run.
+//! This module does not measure slow leaders, partitions that never had a leader, or the effect that held or dropped
+//! messages have on a leader. Nothing is measured if the checkers are disabled. The measurements do not affect the hash
+//! of a run.
 
 mod readers;
 
@@ -47,8 +48,8 @@ pub struct Outage {
     pub below_min_isr: Micros,
     /// The longest continuous time with fewer in-sync replicas than `min.insync.replicas`.
     pub longest_below_min_isr: Micros,
-    /// The highest `min.insync.replicas` that the partition had. If that is 1, the partition had too few in-sync
-    /// replicas only while it had no leader.
+    /// The highest `min.insync.replicas` that the partition had. If this value is 1, the partition can have been below
+    /// `min.insync.replicas` only while it had no leader.
     pub highest_minimum: usize,
 }
 
@@ -229,8 +230,8 @@ impl Outages {
         })
     }
 
-    /// Updates the measurements after an event, given the replicas whose role, ISR or minimum ISR changed and the
-    /// processes that started or stopped.
+    /// Updates the outage measurements after a simulation event. `changed` lists the replicas whose role, ISR or
+    /// `min.insync.replicas` changed. `lives` lists the processes that started or stopped.
     #[inline]
     pub(crate) fn observe(
         &mut self,
@@ -377,7 +378,8 @@ mod tests {
         [TopicPartition::new("t", 0), TopicPartition::new("t", 1), TopicPartition::new("u", 0)]
     }
 
-    /// Returns, for each partition, the whole seconds without a leader and below `min.insync.replicas`.
+    /// Returns two durations for each partition, in whole seconds: the time without a leader, and the time below
+    /// `min.insync.replicas`.
     fn seconds(result: &RunResult) -> [(u64, u64); 3] {
         partitions().map(|partition| {
             let outage = result.world.outages.of(partition, result.ended);

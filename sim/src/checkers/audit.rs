@@ -272,8 +272,8 @@ impl Audit {
             let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
             copies.clear();
             if let (Some(ghost), Some(last)) = (ghost, send.last_batch().or(found)) {
-                // Start looking for this batch at the log index where the previous batch was found. That is fast,
-                // because records were sent roughly in log order and the replicas' logs are nearly equal.
+                // Start looking for this batch at the log index where the previous batch was found. Starting there is
+                // fast, because records were sent roughly in log order and the replicas' logs are nearly equal.
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(ghost, last, nodes, place, &mut disks));
             }
@@ -389,8 +389,8 @@ impl Disks<'_> {
             log.iter().filter_map(named).collect()
         });
         match decided.get(&batch.base_offset) {
-            // A different record is at this record's offset. The broker took this record's batch for a duplicate of a
-            // delayed batch, and did not append it.
+            // The log has a different record at the acknowledged offset. The broker mistook the sent batch for a
+            // duplicate of a delayed batch, and so did not append the sent batch.
             Some((_, names)) if send.is_named() && !names.contains(&send.record) => {
                 Fate::Lost { declared: None, how: "a different record is at this record's offset".to_owned() }
             }

@@ -205,8 +205,8 @@ impl ClientSide {
     }
 }
 
-/// The anomalies of one kind, by `SendId`, partition and offset. Each has a label for the report, and a flag that says
-/// whether data loss caused it.
+/// All observed anomalies of one kind, such as skipped records. The key is the `SendId`, partition and offset. The
+/// value is a label for the report, and a flag that says whether data loss caused the anomaly.
 type Found = BTreeMap<(Option<SendId>, TopicPartition, Offset), (String, bool)>;
 
 /// Returns the anomalies that the clients have observed by the end of a run.

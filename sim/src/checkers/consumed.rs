@@ -128,7 +128,8 @@ struct Read {
 }
 
 impl Read {
-    /// Records that `reader` has read `records` records in the offset range `start..end`.
+    /// Adds a read to the counts: `reader` has received a number of records (`records`) from the offset range
+    /// `start..end`.
     fn add(&mut self, reader: &Reader, start: Offset, end: Offset, records: u64) {
         if !self.by_reader.contains_key(reader) {
             self.by_reader.insert(reader.clone(), Spans::default());

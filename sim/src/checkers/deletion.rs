@@ -148,7 +148,8 @@ fn is_of_deleted_topic(
     }
 }
 
-/// Returns whether a broker still leads a deleted partition with this name.
+/// Returns whether a broker still acts as leader of a deleted partition that has the same topic name and number as this
+/// partition.
 fn is_still_led(ghost: &CommittedLog, nodes: &Nodes) -> bool {
     nodes.brokers().any(|(node, broker)| {
         broker.replica(ghost.partition).is_some_and(|view| view.role == Role::Leader)

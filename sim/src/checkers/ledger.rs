@@ -175,7 +175,7 @@ pub struct Ledger {
     /// For each partition, the longest time that a completed `send()` call waited for its acknowledgement or error. If
     /// a call failed before the producer chose a partition, its wait is stored under the topic.
     longest: Arc<BTreeMap<TopicPartition, Micros>>,
-    /// For each topic and record name, the number of `send()` calls to that topic whose first record has that name.
+    /// The number of `send()` calls, by topic and by the value (`RecordName`) of the call's first record.
     alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
@@ -231,8 +231,8 @@ impl Ledger {
         self.enter(producer, handed, 1, at);
     }
 
-    /// Stores a single entry for `count` calls of `send()` that the simulated producer has merged. Each of the calls
-    /// has one record.
+    /// Stores a single entry for `count` calls of `send()`, because the simulated producer handles those calls as one
+    /// unit. Each of the calls has one record.
     pub(crate) fn on_taken(
         &mut self,
         producer: NodeId,
@@ -288,9 +288,9 @@ impl Ledger {
                     let ghost = history.get(*partition)?;
                     let seen = ghost.replica_of(*broker)?;
                     let there = holding(&seen.batches, offset).copied();
-                    // If an idempotent producer retries a batch that the previous leader appended, the new leader
-                    // acknowledges that existing batch. If several `send()` calls share a batch, the batch is mapped to
-                    // the first call.
+                    // An idempotent producer may retry a batch that the previous leader has already appended. The new
+                    // leader then acknowledges the batch that is already in the log. If several `send()` calls share a
+                    // batch, the batch is mapped to the first call.
                     let shares =
                         |other: &Send| self.get(*send).is_some_and(|own| own.producer == other.producer);
                     let is_free = |batch: &BatchInfo| {
@@ -350,8 +350,8 @@ impl Ledger {
 
     /// Records that a producer has reported a `send()` call as complete without an offset, as it does with `acks=0`.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
-        // A missing offset does not imply `acks=0`. In some releases a broker also acknowledges a duplicate batch
-        // without an offset (the `Era` rule `forgotten-batch`).
+        // A missing offset does not imply `acks=0`. In some Kafka releases a broker also acknowledges a duplicate batch
+        // without an offset. The simulator calls that release-dependent behaviour `forgotten-batch`.
         if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
             return;
         }
@@ -436,8 +436,8 @@ impl Ledger {
         }
     }
 
-    /// In message formats before v2 each record is a separate log entry. Returns the entries that follow `first` and
-    /// hold the other records that were sent together with it.
+    /// Returns the log entries that follow `first` and hold the other records of the same `send()` call. This is needed
+    /// for message formats before v2, in which each record is a separate log entry.
     fn entries_after(
         &self,
         send: SendId,
@@ -519,13 +519,13 @@ impl Ledger {
         self.sends.len()
     }
 
-    /// Returns whether another `send()` call to the same topic may have produced the same bytes, because its first
-    /// record has the same name.
+    /// Returns whether another `send()` call to the same topic may have produced the same bytes as this call. That is
+    /// possible if the first records of both calls have the same value (`RecordName`).
     pub fn is_sent_alike(&self, send: SendId) -> bool {
         self.get(send).is_none_or(|entry| self.times_sent(entry.partition.topic, &entry.record) > 1)
     }
 
-    /// Returns the number of `send()` calls to a topic whose first record has this name.
+    /// Returns how many `send()` calls wrote to `topic` and had `record` as the value of their first record.
     pub fn times_sent(&self, topic: Topic, record: &RecordName) -> u32 {
         self.alike.get(&(topic, record.clone())).copied().unwrap_or_default()
     }
@@ -590,7 +590,8 @@ impl Ledger {
         if (*offset, *crc) == key { self.get(*send) } else { None }
     }
 
-    /// Returns a label for a batch: the name of its first record, or its offset.
+    /// Returns a label that identifies a batch in reports: the value that the scenario gave to the batch's first
+    /// record, or else the batch's offset.
     pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
         match self.send_of(partition, batch) {
             Some(send) => match send.rest().iter().position(|own| own == batch) {
@@ -601,8 +602,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the start of a report sentence that names a committed batch and says when it was acknowledged or
-    /// committed.
+    /// Returns the first part of a sentence for a violation report. The text names a committed batch, and says when the
+    /// batch was acknowledged or committed.
     pub fn promise(&self, ghost: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
         let batch = &committed.batch;
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);

@@ -319,7 +319,8 @@ fn log_matching_and_prefix_per_epoch() {
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
 
-    // A replica outside the ISR may also return with records that the others lost in a power loss.
+    // It is also not a violation if a replica outside the ISR restarts with records that the other replicas lost in a
+    // power loss.
     let mut small = Small::new(["a0 b1", "a0 c0", "a0 b1"], 1, 2).commit("a0");
     let lost = small.ghost().committed.iter().last().expect("a committed batch").clone();
     small.ghost().lost.push((lost, Some(Declared::PowerLoss)));
@@ -339,8 +340,8 @@ fn log_matching_and_prefix_per_epoch() {
     let mut small = Small::new(["a0 b0 d2", "a0 c1 d2", "a0"], 2, 0);
     assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
     assert_eq!(small.change(2, |change| change.kept = 0), ["prefix-per-epoch"]);
-    // Reusing an offset is allowed if `min.insync.replicas` machines lost the first record in a power loss, even if
-    // those machines have since recovered.
+    // An offset may be reused for a new record if `min.insync.replicas` machines lost the original record in a power
+    // loss. This holds even if those machines have since recovered.
     for (minimum, machines, expected) in [(1, 1, vec![]), (2, 1, vec!["prefix-per-epoch"]), (2, 2, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().min_insync_replicas = minimum;
@@ -596,7 +597,7 @@ fn every_property_is_listed_once_and_says_what_it_claims() {
 
 #[test]
 fn exactly_once_append() {
-    // Committing one batch at two offsets is a violation. Three different batches are not.
+    // Committing the same batch at two offsets is a violation. Committing three different batches is not.
     let mut small = Small::new(["a0 b0 a0", "a0 b0 a0", "a0 b0 a0"], 0, 3).commit("a0 b0 a0");
     small.ledger.once_for_all = true;
     assert_eq!(small.change(1, |change| change.committed_from = 2), ["exactly-once-append"]);

@@ -21,8 +21,8 @@ use std::sync::Arc;
 /// The `acks=0` batches that were sent and have not been appended yet.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Unanswered {
-    /// The `send()` calls in each pending batch, by partition and CRC. The same bytes may have been sent more than
-    /// once.
+    /// The `send()` calls in each `acks=0` batch that was sent but not appended yet, by partition and CRC. One CRC can
+    /// have several batches, because the same bytes may have been sent more than once.
     left: Arc<PartitionMap<BTreeMap<u32, Vec<Vec<SendId>>>>>,
     /// For each partition in the last produce request: the CRCs of the batches, and how many of these batches are
     /// already matched with a `send()` call. Before message format v2, the CRCs are those of the individual log

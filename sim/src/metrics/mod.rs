@@ -6,7 +6,8 @@
 //! 3. Gauges are read from the cluster on demand ([`Metrics::of`]).
 //!
 //! Client rates and averages cover the last two sample windows ([`sampled`]). `-total` metrics count from the start of
-//! the process. So do broker meters, whose names include the JMX attribute: `IsrShrinksPerSec.Count`, `.MeanRate`.
+//! the process, and so do the brokers' meters. The name of a meter includes the JMX attribute, as in
+//! `IsrShrinksPerSec.Count` and `IsrShrinksPerSec.MeanRate`.
 
 pub mod quorum;
 pub mod report;
@@ -174,7 +175,7 @@ struct Sensors {
     compression: Sampled,
     shrinks: u64,
     expansions: u64,
-    /// The bytes that a broker has sent to consumers, whether or not they arrived.
+    /// The number of bytes that a broker has sent to consumers, including bytes that never arrived.
     bytes_out: u64,
     group: MemberSensors,
     quorum: quorum::MemberSensors,
@@ -235,8 +236,8 @@ impl MemberSensors {
         }
     }
 
-    /// Handles a JoinGroup or SyncGroup response. Every error counts as a failed rebalance, even one that only assigns
-    /// a member id.
+    /// Handles a JoinGroup or SyncGroup response. Every error response counts as a failed rebalance, even a JoinGroup
+    /// response whose only purpose is to give the consumer a member id.
     fn on_response(&mut self, response: &Response) {
         let refused = match response {
             Response::JoinGroup(answer) => answer.error.is_some(),
@@ -330,7 +331,7 @@ impl Metrics {
             Fact::Response { to, response, event: MessageEvent::Arrived } => {
                 self.on_response(at, *to, node, response)
             }
-            // Kafka counts the bytes sent to followers in a separate metric.
+            // Count only the bytes sent to consumers. Kafka counts the bytes sent to followers in a separate metric.
             Fact::Response { to, response: Response::Fetch(fetch), event: MessageEvent::Sent }
                 if !self.brokers.contains(to) =>
             {

@@ -191,7 +191,7 @@ mod tests {
             ("controller", "GlobalPartitionCount", 2, 2),
             ("controller", "OfflinePartitionsCount", 0, 0),
             ("controller", "LastAppliedRecordOffset", 10, 1_000),
-            // Committing a metadata record takes one fetch by a follower.
+            // The commit latency is short, because a metadata record is committed after a single fetch by a follower.
             ("controller", "commit-latency-avg", 0, 20),
             ("controller-102", "current-leader", 101, 103),
             ("broker-1", "current-leader", 101, 103),
@@ -202,8 +202,8 @@ mod tests {
             ("controller", "FencedBrokerCount", 1, 1),
             ("controller", "ActiveBrokerCount", 2, 2),
             ("controller", "OfflinePartitionsCount", 1, 1),
-            // The new active controller started an election after its fetch timed out, and won with its own vote and
-            // one other.
+            // The new active controller started an election after its fetch timed out. It won with its own vote and the
+            // vote of one other controller.
             ("controller", "election-latency-avg", 0, 3_000),
             ("controller", "current-epoch", 2, 20),
         ];

@@ -79,7 +79,8 @@ impl Sampled {
         (sum * 1000).checked_div(values)
     }
 
-    /// Returns the maximum of the recent values in thousandths, or `None` (`NaN`) if there are none.
+    /// Returns the maximum of the recent values, multiplied by 1000. Returns `None` (printed as `NaN`) if there are no
+    /// recent values.
     pub fn largest(&self, at: Time) -> Option<u64> {
         let filled = self.recent(at.millis()).filter(|window| window.values > 0);
         filled.map(|window| window.largest * 1000).max()

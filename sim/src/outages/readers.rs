@@ -1,12 +1,12 @@
 //! Measures how long no member of a consumer group was reading each of the group's partitions.
 //!
 //! A partition *has a reader* while it is owned by a group member that is running and can reach the partition's leader.
-//! Ownership is what the member's rebalance listener was given. Measurement starts when the partition is first
-//! assigned, so the initial rebalance is not an outage. It continues to the end of the run, even if all members were
-//! closed.
+//! A member owns the partitions that were passed to its rebalance listener. Measurement starts when the partition is
+//! first assigned, so the initial rebalance is not an outage. Measurement continues to the end of the run, even if all
+//! members were closed.
 //!
-//! Not counted: members that have stopped polling or have paused the partition, and partitions without a leader, which
-//! are measured separately.
+//! It does not count as an outage here if the owner has stopped polling or has paused the partition. The time in which
+//! a partition has no leader is measured separately.
 
 use super::{Context, Partition, Stopwatch};
 use crate::world::facts::LifeEvent;
@@ -53,7 +53,7 @@ impl Readers {
         self.0.is_empty()
     }
 
-    /// Records that partitions were assigned to a member or taken from it.
+    /// Records that a rebalance has assigned partitions to a group member, or has taken partitions from the member.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, context: Context<'_>) {
         let Delivery::Rebalanced(event) = delivery else { return };
         let readers = Arc::make_mut(&mut self.0);

@@ -24,7 +24,8 @@ pub trait ControlPlane {
     fn assignment(&self, partition: TopicPartition) -> &[BrokerId];
     /// Returns all brokers assigned to a partition, including both the old and the new replicas of a reassignment.
     fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId>;
-    /// Returns the replicas that a reassignment removes from a partition, once all target replicas are in sync.
+    /// Returns the replicas that a reassignment is removing from a partition. The list is empty until all target
+    /// replicas of the reassignment are in sync.
     fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId>;
     /// Returns the eligible leader replicas (KIP-966), which may become leader although they are not in the ISR.
     fn eligible(&self, _: TopicPartition) -> &[BrokerId] {
@@ -120,7 +121,8 @@ pub struct Agreed {
     /// The partitions whose state changed most recently, in order. They come from the last metadata update that changed
     /// any partition.
     last_changed: Vec<TopicPartition>,
-    /// The KRaft controller whose metadata was read last: its node and incarnation number.
+    /// The node and process incarnation number of the KRaft controller from which the metadata was most recently
+    /// copied.
     source: Option<(NodeId, u32)>,
 }
 
@@ -262,7 +264,8 @@ impl ControlPlane for Agreed {
         self.assignment(partition).to_vec()
     }
     fn leaving(&self, _: TopicPartition) -> Vec<BrokerId> {
-        // With KRaft, one record both completes a reassignment and removes the old replicas.
+        // With KRaft the list is always empty, because a single metadata record both completes a reassignment and
+        // removes the old replicas.
         Vec::new()
     }
     fn eligible(&self, partition: TopicPartition) -> &[BrokerId] {

@@ -56,7 +56,8 @@ pub enum Fact<'a> {
         /// What happened to the request.
         event: MessageEvent,
     },
-    /// A response was sent, delivered, held or lost. Its sender is the node for which this [`Fact`] is reported.
+    /// A response was sent, delivered, held back by an injected fault, or lost. The node for which this `Fact` is
+    /// reported is the sender of the response.
     Response {
         /// The receiver of the response.
         to: NodeId,
@@ -155,8 +156,8 @@ pub enum Handed {
 }
 
 impl Handed {
-    /// Returns a summary of a client command with only what the correctness checkers need, or `None` if they do not
-    /// need the command.
+    /// Reduces a client command to the information that the correctness checkers need. Returns `None` if the checkers
+    /// do not need the command at all.
     pub fn by(command: &Command) -> Option<Handed> {
         match command {
             Command::Produce { send, partition, records } => {
@@ -167,7 +168,8 @@ impl Handed {
             Command::Seek(partition, _) => Some(Handed::Position(*partition)),
             Command::DeleteTopic(topic) => Some(Handed::TopicDeletion(*topic)),
             Command::Transaction(call) => Some(Handed::Transaction(call.clone())),
-            // Offset -1 means the high watermark at the time of the deletion, which is not known yet.
+            // In a DeleteRecords request, offset -1 means the high watermark at the time of the deletion. That high
+            // watermark is not known yet.
             Command::DeleteRecords { partition, before: Offset(-1) } => {
                 Some(Handed::Deletion(*partition, Offset(i64::MAX)))
             }
@@ -259,6 +261,6 @@ pub enum Survives {
     SomePrefix,
     /// A random subset of the unflushed writes survives. The last surviving write may be torn.
     AnySubset,
-    /// All unflushed writes survive, except the second half of each file's last one.
+    /// All unflushed writes survive, except that the last write to each file loses its second half.
     TornTail,
 }

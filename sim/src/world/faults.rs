@@ -33,7 +33,8 @@ enum Code {
 }
 
 impl Code {
-    /// Returns whether the fault can interrupt a request, as opposed to only changing the speed of a machine or link.
+    /// Returns whether the injected fault can interrupt a request. A fault that only changes the speed of a machine or
+    /// link cannot.
     fn is_disruptive(self) -> bool {
         use Code::{AddRule, Cut, Kill, Pause, PowerOff, Reset};
         matches!(self, Kill | PowerOff | Pause | Cut | Reset | AddRule)

@@ -199,8 +199,8 @@ impl World {
     /// state again.
     #[inline]
     pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
-        // The simulation kernel's count of state changes already includes every write to ZooKeeper. Only the changes to
-        // the KRaft metadata have to be added.
+        // `kernel.changes` counts the changes to the cluster state, including every write to ZooKeeper. It does not
+        // count changes to the KRaft metadata, so add those here.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
@@ -209,8 +209,8 @@ impl World {
         self.metrics.keep(&self.nodes);
     }
 
-    /// Records a timeline of the cluster state and its metrics from the start of the scenario. This does not change the
-    /// run hash.
+    /// Enables the recording of a timeline of the cluster state and its metrics, beginning when the scenario starts.
+    /// Recording does not change the run hash.
     pub fn keep_moments(&mut self) {
         self.measure();
         self.moments = Some(Box::default());
@@ -305,7 +305,7 @@ fn quorum(spec: &WorldSpec) -> Option<Arc<QuorumConfig>> {
     (!config.voters.is_empty()).then(|| Arc::new(config))
 }
 
-/// Formats the disk of `node` if it is one of the initial voters.
+/// Formats the disk of `node` for KRaft, if the node is one of the initial voters of the metadata quorum.
 fn format(node: NodeId, quorum: &QuorumConfig, spec: &WorldSpec, machine: &mut Machine) {
     let is_first =
         |voter: &&Voter| spec.initial_controllers.is_empty() || spec.initial_controllers.contains(&voter.id);

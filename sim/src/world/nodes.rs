@@ -69,7 +69,7 @@ impl Process {
 /// waiting for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ProcessRole {
-    /// The process is the ZooKeeper server. Holds the zxid of its latest transaction.
+    /// The process is the ZooKeeper server. The value is the zxid of the server's latest transaction.
     ZooKeeper(i64),
     /// The epoch in which the process is the active controller, or `None` if it is not.
     Controller(Option<ControllerEpoch>),
@@ -176,7 +176,8 @@ impl Nodes {
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
     }
 
-    /// Returns a broker's replica of a partition, unless its log has the id of a deleted topic.
+    /// Returns a broker's replica of a partition. Returns `None` if the broker has no replica, or if the replica's log
+    /// has the topic id of a deleted topic.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
         // In a ZooKeeper cluster, skip the slow lookup of the topic id if the replica is a leader or a follower. The

@@ -18,8 +18,8 @@ use kafka::phases::Periodic;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// The event code that is added to the run hash when the timers of periodic tasks are shifted at random. All lower
-/// codes identify kinds of injected fault.
+/// The simulator can shift the timers of periodic tasks by random amounts. This number identifies that event in the run
+/// hash. The lower numbers identify the kinds of injected fault.
 const CODE: u32 = 16;
 
 impl World {
@@ -63,7 +63,8 @@ impl World {
                 Process::Producer(producer) => producer.shift_phases(now, &phase),
                 Process::Consumer(consumer) => consumer.shift_phases(now, &phase),
                 Process::Operator(operator) => operator.shift_phases(now, &phase),
-                // A KRaft controller's timers need no random shift, because its Raft timeouts are already random.
+                // Do not shift a KRaft controller's timers by a random amount, because its Raft timeouts are already
+                // random.
                 Process::Controller(_) | Process::Custom(_) => {}
             }
             let machine = &mut self.kernel.machines[index];

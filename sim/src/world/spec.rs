@@ -69,7 +69,8 @@ impl NodeKind {
 /// The parameters of all disks in a simulated cluster.
 #[derive(Copy, Clone, Debug)]
 pub struct DiskSpec {
-    /// Which directory operations and truncations a flush makes durable.
+    /// The file system's journaling behaviour. It determines which directory operations and file truncations become
+    /// durable when a file or directory is flushed.
     pub journal: Journal,
     /// The time that a flush of a file or a directory takes.
     pub flush: Micros,
@@ -77,7 +78,8 @@ pub struct DiskSpec {
     pub written_back: Option<Micros>,
 }
 
-/// Which directory operations and truncations a flush makes durable.
+/// The file system's journaling behaviour. It determines which directory operations and file truncations become durable
+/// when a file or directory is flushed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Journal {
     /// Any flush commits all earlier operations, because they share one ordered journal (ext4, XFS).

@@ -39,7 +39,8 @@ const ALL_EVERY: u64 = 32;
 /// A set of violations, each a property name and an offset.
 type Broken = BTreeSet<(&'static str, Offset)>;
 
-/// The state that the from-scratch implementation of the property checks keeps from one event to the next.
+/// Tests verify the property checkers by recomputing their results from scratch. This is the state that the
+/// recomputation keeps from one simulation event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
     comparisons: u64,
@@ -47,7 +48,8 @@ pub struct Full {
     /// The leader that appended in each leader epoch. The key includes the topic id, because in KRaft mode a new topic
     /// can be created while replicas of a deleted topic with the same name still exist.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
-    /// The partitions in which the settings allowed data loss (such as by an unclean election) after the last event.
+    /// The partitions in which, as of the last simulation event, the settings allow data loss (for example, because of
+    /// an unclean election).
     excused: BTreeSet<TopicPartition>,
     /// The partitions in which the settings allowed data loss (such as by an unclean election) at any time in the run.
     ever_excused: BTreeSet<TopicPartition>,
@@ -117,8 +119,8 @@ impl Full {
         }
     }
 
-    /// Recomputes the client-side violations from scratch, from everything that clients returned to their applications.
-    /// Panics if the incremental checkers reported different violations.
+    /// Takes everything that clients returned to their applications, and recomputes from scratch which client-side
+    /// properties were violated. Panics if the incremental checkers reported different violations.
     pub(in crate::checkers) fn finish(&self, checks: &Checks) {
         self.told.compare(checks, &self.ever_excused);
     }
@@ -144,17 +146,18 @@ impl Full {
                 describe(ghost)
             );
         }
-        // The checkers of these properties remember earlier states, so their reports need not match the from-scratch
-        // check exactly. The reported batch may be in no log any more, or the violation may be found at a different
-        // offset.
+        // The checkers of these properties remember earlier states, whereas this function's input was recomputed from
+        // the current state only. So the two need not match exactly. A batch that a checker reports may no longer be in
+        // any log, or the recomputation may find the violation at a different offset.
         let looser = [epoch_monotone::INFO.name, log_matching::INFO.name, weak_isr::INFO.name];
         let lost = |offset| leader_lost(ghost, offset);
         for finding in fresh.iter().filter(|finding| finding.partition == partition) {
             let is_shown = match finding.property {
                 name if looser.contains(&name) => broken.iter().any(|(property, _)| *property == name),
                 name if STATES.contains(&name) => broken.contains(&(name, finding.offset)),
-                // The from-scratch check cannot confirm a report of a lost batch. Once the loss is reported, the batch
-                // is removed from the checkers' list of committed batches.
+                // A checker's report of a lost batch cannot be confirmed by recomputing it from the current state. The
+                // reason is that the checkers remove the batch from their list of committed batches as soon as they
+                // report the loss.
                 name if name == candidate_completeness::INFO.name => {
                     broken.contains(&(name, finding.offset)) || lost(finding.offset)
                 }
@@ -273,8 +276,8 @@ fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
         }
         let Some(view) = broker.and_then(|broker| nodes.replica(broker, partition)) else { continue };
         let Some(seen) = seen else {
-            // In KRaft mode a topic is removed from the metadata before its replicas are deleted. So a replica that the
-            // checkers do not know must belong to a deleted topic.
+            // In KRaft mode a topic is removed from the metadata before its replicas are deleted. So if a broker has a
+            // replica that is unknown to the checkers, that replica must belong to a deleted topic.
             assert!(
                 ghost.is_made_anew,
                 "{partition} on {name} exists, but was never reported to the checkers"
@@ -314,7 +317,7 @@ pub(in crate::checkers) fn context_without_event<'a>(
     Context { at: nodes.now, event, nodes, ledger: &checks.ledger, force: &checks.force, findings }
 }
 
-/// Adds the violations that the current logs of one partition show to `broken`.
+/// Finds the violations that are visible in the current logs of one partition, and adds them to `broken`.
 fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
     let mut findings = Vec::new();
     let context = context_without_event(checks, nodes, &mut findings);

@@ -26,8 +26,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// and whether any leader has lacked that batch since it was read.
 type ReaderState = (Offset, (Offset, u32), bool);
 
-/// Everything that clients have returned to their applications (`Delivery`), and the violations that the from-scratch
-/// check found in it.
+/// Everything that clients have returned to their applications (`Delivery`), and the violations found in those results.
+/// Tests use this value to recompute from scratch what the checkers should have reported.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct ClientResults {
     deliveries: Vec<(NodeId, Delivery)>,
@@ -55,8 +55,8 @@ struct ReadHistory {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
-    /// The offset ranges (end exclusive) that the consumer's position moved past although `poll` returned no records
-    /// from them.
+    /// The offset ranges (end exclusive) that the consumer passed over: its position advanced past them, but `poll`
+    /// returned no records from them.
     passed: Vec<(Offset, Offset)>,
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -153,8 +153,8 @@ impl ClientResults {
         self.positions.retain(|(by, _), _| *by != node);
     }
 
-    /// Checks a consumer's initial position. The position is recorded as wrong if it is above every replica's log start
-    /// offset, unless it equals the last end offset that the consumer received.
+    /// Checks a consumer's initial position in a partition. The position is a violation if it is above every replica's
+    /// log start offset. The exception is a position that equals the last log end offset that the consumer received.
     fn begins(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
         let told = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
@@ -187,8 +187,8 @@ impl ClientResults {
         }
     }
 
-    /// For each consumer, takes the last batch that the consumer read, and checks whether every current or former
-    /// leader has that batch. Called after every simulation event.
+    /// Checks, for each consumer, whether every current or former leader has the last batch that the consumer read.
+    /// Called after every simulation event.
     pub(in crate::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
             let Some(ghost) = checks.history.get(*partition) else { continue };
@@ -205,7 +205,7 @@ impl ClientResults {
         }
     }
 
-    /// Records the committed records that a consumer has skipped in this poll.
+    /// Finds and stores the offsets at which a consumer skipped committed records in this poll.
     fn find_gaps(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, position, batches, .. } = delivery else { return };
         let Some(ghost) = checks.history.get(*partition) else { return };
@@ -367,8 +367,8 @@ impl ClientResults {
                 "the incremental checker missed a violation of {} in {partition}",
                 definite_error::INFO.name
             );
-            // With acks=1 acknowledged records can be lost, so the order of records is compared only if one log has all
-            // of them.
+            // With acks=1, acknowledged records can be lost. So the order of the acknowledged records is compared only
+            // if a single replica's log has all of them.
             let holds_all = |seen: &Seen| {
                 let holds = |batch: BatchInfo| seen.batches.iter().any(|other| *other == batch);
                 acked(ghost, checks).all(|(_, batch)| batch.is_some_and(holds))
@@ -497,7 +497,7 @@ fn acked<'a>(
     checks.ledger.sends().filter(acked).map(|send| (send, send.last_batch()))
 }
 
-/// Returns whether a batch, or a duplicate of it, is in any replica's log or below its log start offset.
+/// Returns whether some replica has this batch or a duplicate of it, or has a log start offset beyond the batch.
 fn is_in_any_log(ghost: &CommittedLog, batch: BatchInfo) -> bool {
     let holds = |seen: &Seen| seen.batches.iter().any(|other| other.crc == batch.crc);
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))

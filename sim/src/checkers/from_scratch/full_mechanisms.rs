@@ -36,8 +36,8 @@ struct ReplicaCopy {
     batches: Vec<BatchInfo>,
     maximal_isr: Vec<BrokerId>,
     lost_power: bool,
-    /// The times at which the replica's log grew while the replica was the leader in this epoch, each with the new log
-    /// end offset.
+    /// One entry for each time that the replica's log grew while the replica was the leader in this epoch. An entry
+    /// holds the time and the new log end offset.
     grown: Vec<(Time, Offset)>,
 }
 

@@ -11,7 +11,8 @@ use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::metadata::image::MetadataImage;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The state that the from-scratch check of the metadata quorum keeps from one event to the next.
+/// Tests verify the checkers of the metadata quorum by recomputing their results from scratch. This is the state that
+/// the recomputation keeps from one simulation event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Quorum {
     leaders: BTreeMap<LeaderEpoch, BTreeSet<NodeId>>,

@@ -101,8 +101,8 @@ pub struct Committed {
 pub enum Declared {
     /// The operator allowed the election of a leader from outside the ISR.
     UncleanElection,
-    /// At least `min.insync.replicas` machines lost their page cache or their disk. This uses the value that
-    /// `min.insync.replicas` had when the record was committed.
+    /// At least `min.insync.replicas` machines lost their page cache or their disk. The relevant value of
+    /// `min.insync.replicas` is the value at the time when the record was committed.
     PowerLoss,
 }
 
@@ -135,7 +135,7 @@ pub struct StateSeen {
     pub leader: BrokerId,
     /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The controller's ISR.
+    /// The ISR as the controller knows it.
     pub isr: Vec<BrokerId>,
     /// The assigned replicas. During a reassignment, both the old and the new ones.
     pub assigned: Vec<BrokerId>,
@@ -171,7 +171,8 @@ pub struct CommittedLog {
     /// The committed batches that were lost. If the settings allow the loss of a batch, its entry also has the reason,
     /// such as an unclean election.
     pub lost: SharedList<(Committed, Option<Declared>)>,
-    /// How often the partition has lost committed batches. Each loss changes the checkers' list of committed batches.
+    /// The number of times that the partition has lost committed batches. After each loss, the checkers rewrite their
+    /// list of committed batches.
     pub rewrites: u32,
     /// The lowest offset at which the partition has ever lost a committed batch.
     pub rewritten_from: Offset,
@@ -221,7 +222,8 @@ pub struct CommittedLog {
     pub matched: Agreements,
     /// The offset up to which each ISR member's log is known to match its leader's, for the `weak-isr` check.
     pub weakly_matched: Agreements,
-    /// The replicas that were deleted after leaving the assignment or the ISR, each with the leader epoch at that time.
+    /// The replicas that were deleted after leaving the assignment or the ISR. Each entry also has the leader epoch in
+    /// which the replica was deleted.
     pub has_left: Vec<(NodeId, LeaderEpoch)>,
     /// For each broker, the latest leader epoch in which it was not an assigned replica of this partition, or was being
     /// removed.
@@ -302,7 +304,8 @@ impl CommittedLog {
         self.replicas.iter().find(|seen| seen.broker == broker)
     }
 
-    /// Returns the index of the controller's chosen leader, if it is running and leads in the current leader epoch.
+    /// Returns the index of the replica that the controller has elected as leader. Returns `None` unless that replica
+    /// is running and acts as leader in the current leader epoch.
     #[inline]
     pub fn current_leader(&self) -> Option<usize> {
         let state = self.state.as_ref()?;
@@ -334,8 +337,8 @@ impl CommittedLog {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
-    /// Returns whether a reassignment has removed a replica, or is removing it and only has to take it out of the ISR.
-    /// The leader may not know the new ISR yet.
+    /// Returns whether a reassignment has removed a replica, or has reached its last step of taking the replica out of
+    /// the ISR. The leader may not know the new ISR yet.
     #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| {
@@ -371,7 +374,8 @@ impl CommittedLog {
         since.find(|drop| self.has_led(node, drop.batch.epoch)).map(|drop| drop.batch)
     }
 
-    /// Returns the batches at `offset` that a replica has lost or truncated, latest first.
+    /// Returns the batches that contain `offset` and that a replica has lost or truncated. The most recently removed
+    /// batch comes first.
     pub fn cut_at(&self, node: NodeId, offset: Offset) -> impl Iterator<Item = &Drop> {
         let mine = self.drops.iter().rev().filter(move |drop| drop.node == node);
         mine.filter(move |drop| drop.batch.base_offset <= offset && offset <= drop.batch.last_offset)
@@ -461,7 +465,8 @@ impl CommittedLog {
     }
 
     /// If the settings currently allow data loss in this partition, returns the reason: an unclean election or a power
-    /// loss. Uses the lowest `min.insync.replicas` that the partition has had.
+    /// loss. A power loss counts if it affected at least `min.insync.replicas` machines. The lowest value that this
+    /// setting has had for the partition is used.
     pub fn declared(&self) -> Option<Declared> {
         self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
     }
@@ -496,9 +501,10 @@ impl CommittedLog {
     }
 
     /// If the settings currently allow the loss of this batch, returns the reason: an unclean election or a power loss.
-    /// The loss is also allowed in two further cases. In the first, `min.insync.replicas` machines lost the batch and
-    /// have since recovered. In the second, the batch was committed only by a leader that an unclean election had
-    /// replaced.
+    /// A reason is also returned in these cases:
+    ///
+    /// - At least `min.insync.replicas` machines lost the batch, and have since recovered.
+    /// - The batch was committed only by a leader that an unclean election had already replaced.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         self.excuse_of(batch, self.minimum_of(batch))
     }
@@ -514,8 +520,8 @@ impl CommittedLog {
                 .any(|(old, declared)| old.batch == *batch && *declared == Some(Declared::PowerLoss))
     }
 
-    /// Returns whether a node's replica was deleted in leader epoch `epoch` or a later one, after it had been removed
-    /// from the assignment or the ISR.
+    /// Returns whether a node's replica was first removed from the assignment or the ISR, and was then deleted in
+    /// leader epoch `epoch` or later.
     pub fn was_deleted(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.has_left.iter().any(|(left, when)| *left == node && *when >= epoch)
     }
@@ -582,11 +588,11 @@ impl CommittedLog {
         undeclared
     }
 
-    /// Adds the batches that a leader's high watermark has passed since `passed_before` to the committed log. Returns
-    /// the previous length of the committed log.
+    /// Extends the checkers' list of committed batches. The added batches are those between the offset `passed_before`
+    /// and the high watermark of the leader at `index`. Returns the previous length of the list.
     ///
-    /// If an unclean election has replaced this leader, nothing is added, and the batches that the leader committed
-    /// earlier are not added again.
+    /// If an unclean election has replaced this leader, nothing is added. In particular, the batches that this leader
+    /// committed earlier are not added again.
     pub(in crate::checkers) fn commit(&mut self, index: usize, passed_before: Offset, at: Time) -> usize {
         let before = self.committed.len();
         let seen = &self.replicas[index];
@@ -629,11 +635,12 @@ impl CommittedLog {
         healed && self.lossy.remove(&node)
     }
 
-    /// For each of these brokers that is not an assigned replica or is being removed, stores the current leader epoch.
+    /// Stores the current leader epoch for each broker in `brokers` that is not an assigned replica, or that is being
+    /// removed.
     ///
-    /// A broker that a reassignment adds counts as assigned only while it is in the controller's replica list.
-    /// `/admin/reassign_partitions` is not used for this, because after a cancellation that znode still names the
-    /// broker while the broker's replicas are deleted.
+    /// A broker that a reassignment adds counts as assigned only while it is in the controller's replica list. The
+    /// znode `/admin/reassign_partitions` is not used to decide this. After a reassignment is cancelled, that znode
+    /// still names the broker, although the broker's replicas are being deleted.
     pub(in crate::checkers) fn record_unassigned(
         &mut self,
         replicas: &[BrokerId],
@@ -657,9 +664,9 @@ impl CommittedLog {
         if let Some(index) = self.replicas.iter().position(|seen| seen.node == node) {
             let seen = self.replicas.remove(index);
             if self.deletion == Deletion::Begun {
-                // Treat all records of the partition as deleted, so that they are not reported as lost. A new
-                // controller can create the replica again, empty and in the ISR, before it resumes the topic's
-                // deletion.
+                // The topic is being deleted, so treat all records of the partition as deleted rather than lost. They
+                // could otherwise appear lost, because a new controller can recreate this replica as an empty ISR
+                // member before the controller resumes the deletion.
                 self.deleted = self.deleted.max(self.committed_end()).max(seen.end);
             }
             let out = self.out.iter().find(|(broker, _)| *broker == seen.broker).map(|(_, epoch)| *epoch);

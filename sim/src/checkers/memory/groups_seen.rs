@@ -106,8 +106,8 @@ impl GroupSeen {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
-            // The owners of partitions can change although the generation id stays the same. If a group's state is lost
-            // together with its coordinator's log, the group uses the same generation ids again.
+            // The owners of partitions can change although the group's generation id stays the same. That happens if
+            // the coordinator's log loses the group's state, because the group then uses the same generation ids again.
             if self.owners_from == Offset(i64::MAX) || owners != self.owners {
                 // All offset commits of the previous generation are below `log_end` in `__consumer_offsets`, because
                 // the coordinator accepts no commits while it waits for the new assignment.
@@ -181,8 +181,8 @@ fn coordinator(
 }
 
 impl GroupsSeen {
-    /// Returns a broker's group coordinator, if it has taken over this partition of `__consumer_offsets` since the last
-    /// update.
+    /// Returns a broker's group coordinator if that coordinator is new, that is, if it has taken over this partition of
+    /// `__consumer_offsets` since the checkers last observed the partition.
     pub(in crate::checkers) fn taken_over<'a>(
         &self,
         node: NodeId,
@@ -276,8 +276,8 @@ pub(in crate::checkers) fn offsets_partition<'a>(
 ) -> Option<&'a CommittedLog> {
     let (_, broker) = nodes.brokers().next()?;
     let topic = broker.groups().topic();
-    // Count the partitions of `__consumer_offsets` here. A broker that has not received a group request yet may not
-    // know their number.
+    // Count the partitions of `__consumer_offsets` instead of asking the broker. A broker that has not received a group
+    // request yet may not know how many there are.
     let count = history.partitions().filter(|of| of.topic == topic).count();
     history.get(TopicPartition { topic, partition: partition_for(group, count.max(1) as i32) })
 }

@@ -42,8 +42,8 @@ pub struct Change {
     pub epochs_changed: bool,
     /// Whether the replica's log start offset increased.
     pub start_rose: bool,
-    /// The brokers that this replica, as leader, has added or proposed to add to its ISR. Only changes within one
-    /// leader epoch count.
+    /// The brokers that this replica, as leader, has added or proposed to add to its ISR. An ISR change that comes with
+    /// a new leader epoch does not count.
     pub admitted: Vec<BrokerId>,
     /// The first batch that the replica lost in a restart although the batch should have survived.
     pub lost_over_restart: Option<BatchInfo>,
@@ -58,14 +58,15 @@ pub struct Change {
 #[derive(Clone, Default, Debug)]
 pub struct History {
     ghosts: PartitionMap<Arc<CommittedLog>>,
-    /// The version of the controller's partition states that was read last.
+    /// The version number that the controller's partition states had when the checkers last read them.
     pub states_version: u64,
-    /// The version of the replica assignments that was read last.
+    /// The version number that the replica assignments had when the checkers last read them.
     assignments_version: u64,
-    /// For each partition, the replicas that a reassignment adds, as last returned by `read_added`. Empty lists are
-    /// omitted.
+    /// For each partition, the replicas that a reassignment is adding, as last returned by `read_added`. A partition
+    /// without such replicas has no entry.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
-    /// The topics whose deletion an operator has ever requested. In KRaft mode, each with its most recent topic id.
+    /// The topics that an operator has ever asked to delete. In KRaft mode, the map's value is the topic's most recent
+    /// id.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
     /// The batches that the logs of deleted topics had.
     pub(in crate::checkers) deleted: DeletedTopics,
@@ -110,8 +111,8 @@ impl History {
         self.to_delete.entry(topic).or_default();
     }
 
-    /// Returns whether a topic is being deleted or has been deleted at an operator's request. The answer is true while
-    /// the topic is marked for deletion, and after it is gone until it is created again.
+    /// Returns whether a topic is being deleted or has been deleted at an operator's request. The answer is true from
+    /// the time the topic is marked for deletion until a topic with the same name is created again.
     pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
         let agreed = nodes.control_plane();
         self.to_delete.contains_key(&topic)
@@ -156,9 +157,9 @@ impl History {
         gone
     }
 
-    /// Reads the controller's partition states again, and returns a change for each partition whose state or assignment
-    /// changed. The partitions in `deleted` are always read, because a new topic can have exactly the same state as the
-    /// deleted topic with its name.
+    /// Reads the controller's partition states again, and returns a `StateChange` for each partition whose state or
+    /// assignment changed. The partitions in `deleted` are always read, because a new topic can have exactly the same
+    /// state as a deleted topic with the same name.
     pub(in crate::checkers) fn read_states(
         &mut self,
         nodes: &Nodes,
@@ -320,9 +321,9 @@ impl History {
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
         let ghost = self.ghost_mut(partition);
         if ghost.deletion != Deletion::Begun {
-            // A request to delete the topic does not prove that this replica was removed for that reason. The request
-            // may have been refused, or may be older than the partition. In KRaft mode a topic's replicas are removed
-            // only after the topic is gone from the metadata.
+            // This replica was removed, but a request to delete its topic does not prove that the request caused the
+            // removal. The request may have been refused, or may be older than the partition. In KRaft mode a topic's
+            // replicas are removed only after the topic is gone from the metadata.
             let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
             ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }

@@ -23,7 +23,7 @@ pub(in crate::checkers) struct QuorumSeen {
     /// The high watermark of the latest leader of the metadata quorum. The next field is that leader's epoch.
     pub high_watermark: Offset,
     epoch: LeaderEpoch,
-    /// The running controllers. The next field counts how often a controller has died.
+    /// The KRaft controllers that are running. The next field, `died`, counts how often a controller has died.
     alive: Arc<BTreeSet<NodeId>>,
     died: u64,
     /// The controllers whose disk was damaged and that have not yet fetched all committed records again.
@@ -44,7 +44,8 @@ pub(in crate::checkers) struct Leading<'a> {
     pub epoch: LeaderEpoch,
     /// Whether the leader has just started to lead this epoch.
     pub begins: bool,
-    /// True unless a quorum leader of a later epoch has committed records. If false, this leader has been deposed.
+    /// Whether this is the newest leader of the metadata quorum. False if a leader of a later epoch has committed
+    /// records, which means that this leader has been deposed.
     pub is_newest: bool,
     /// The leader's high watermark, if it has one yet.
     pub high_watermark: Option<Offset>,
@@ -60,8 +61,8 @@ pub(in crate::checkers) fn leads(raft: &RaftClient) -> Option<&PartitionLog> {
 }
 
 impl QuorumSeen {
-    /// Observes a controller after it has handled an event. Returns `None` if it is not the quorum leader, or its state
-    /// has not changed.
+    /// Observes a KRaft controller after the controller has handled an event. Returns `None` if the controller is not
+    /// the quorum leader, or if its state has not changed.
     pub fn observe<'a>(&mut self, node: NodeId, nodes: &'a Nodes) -> Option<Leading<'a>> {
         let raft = nodes.quorum_controller(node)?.1;
         if !self.damaged.is_empty() {
@@ -79,8 +80,8 @@ impl QuorumSeen {
         Some(Leading { node, epoch, begins, is_newest: epoch >= self.epoch, high_watermark, start, batches })
     }
 
-    /// Stores the records below a quorum leader's high watermark as the committed metadata. They replace any different
-    /// records that earlier leaders committed.
+    /// Stores the records below a quorum leader's high watermark as the checkers' copy of the committed metadata log.
+    /// Where earlier leaders committed different records, this leader's records replace them.
     pub fn record(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {

@@ -38,7 +38,8 @@ impl SharedIndex {
         }
     }
 
-    /// Notes that the list elements from this position on were replaced or removed, so that they are indexed again.
+    /// Marks the list elements from position `place` on as replaced or removed, so that those positions will be indexed
+    /// again.
     pub fn truncate(&mut self, place: usize) {
         self.upto = self.upto.min(place);
     }

@@ -131,16 +131,17 @@ pub struct Transactions {
     applications: Arc<BTreeMap<NodeId, Application>>,
     all: Arc<Vec<Transaction>>,
     of_send: Arc<BTreeMap<SendId, usize>>,
-    /// For each topic and record name, the last transactional `send()` call to that topic whose first record has that
-    /// name.
+    /// A map from a topic and a record value (`RecordName`) to a transactional `send()` call. It holds the last call
+    /// that wrote to the topic and had that value in its first record.
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
     /// The `send()` calls that a producer made after another producer had taken over its `transactional.id`. Each call
     /// is stored with the producer that took over the id.
     sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
-    /// The input records for which a consume-transform-produce application is not required to have written an output
-    /// record, because the input or output topic was deleted. Each entry also stores how many partitions had been
-    /// deleted by then. That number keeps the entries distinct if a new topic has the same record at the same offset.
+    /// The input records whose input or output topic was deleted. A consume-transform-produce application is not
+    /// required to have written output records for them. Each entry also stores how many partitions had been deleted
+    /// when the entry was added. That number keeps two entries distinct if a new topic has the same record at the same
+    /// offset as the deleted topic.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that have been deleted.
     deletions: u64,
@@ -316,8 +317,8 @@ impl Transactions {
         transaction.ended = matches!(transaction.end, End::Committed | End::Aborted).then_some(now);
     }
 
-    /// Records that a producer now owns its `transactional.id`. Other producers that acquired the same id before the
-    /// logical time `asked` lose it.
+    /// Records that a producer now owns its `transactional.id`. Any other producer that acquired the same id before the
+    /// logical time `asked` no longer owns the id.
     fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
@@ -382,8 +383,8 @@ impl Transactions {
         }
     }
 
-    /// Stores whether the last poll of a partition returned records from a deleted topic, or from the new topic with
-    /// the same name.
+    /// Stores where the records of a partition's last poll came from: a deleted topic (`is_deleted`), or the new topic
+    /// with the same name.
     pub(in crate::checkers) fn on_poll(&mut self, partition: TopicPartition, is_deleted: bool) {
         if self.polled_from_deleted.contains(&partition) != is_deleted {
             let partitions = Arc::make_mut(&mut self.polled_from_deleted);
@@ -391,8 +392,8 @@ impl Transactions {
         }
     }
 
-    /// Records that the controller has a state for this partition. If the partition was deleted, it has been created
-    /// again.
+    /// Records that the partition exists in the controller's metadata. If the partition was deleted earlier, this means
+    /// that it has been created again.
     pub(in crate::checkers) fn partition_exists(&mut self, partition: TopicPartition) {
         if self.recreated.get(&partition) == Some(&Moment::MAX) {
             self.now += 1;
@@ -400,8 +401,7 @@ impl Transactions {
         }
     }
 
-    /// For a partition that was deleted and then created again, returns whether a transaction started before the
-    /// partition was created again.
+    /// Returns whether the partition was deleted, and the transaction started before the partition was created again.
     pub(in crate::checkers) fn began_before_recreation(
         &self,
         transaction: &Transaction,
@@ -445,7 +445,8 @@ impl Transactions {
         self.all.get(effective_index(&self.all, index))
     }
 
-    /// Returns the last transactional `send()` call to a topic whose first record has this name.
+    /// Returns the last transactional `send()` call that wrote to `topic` and had `record` as the value of its first
+    /// record.
     pub fn named(&self, topic: Topic, record: &RecordName) -> Option<SendId> {
         self.named.get(&(topic, record.clone())).copied()
     }

@@ -60,8 +60,9 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     });
 }
 
-/// Checks an acknowledgement that has no offset. The offset may be missing with `acks=0`. In two Kafka releases it may
-/// also be missing when the broker acknowledges a duplicate batch (the `Era` rule `forgotten-batch`).
+/// Checks an acknowledgement that has no offset. The offset may be missing with `acks=0`. In two Kafka releases the
+/// offset may also be missing when the broker acknowledges a duplicate batch. The simulator calls that
+/// release-dependent behaviour `forgotten-batch`.
 fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,

@@ -72,8 +72,8 @@ pub(in crate::checkers) fn problem(
     (appended > sent).then_some((appended, sent))
 }
 
-/// Returns how many times a batch was sent, according to the producers that have not completed the batch yet. Returns
-/// `None` if that cannot be determined.
+/// Returns how many times a batch was sent. The count comes from the producers that are still waiting for the batch to
+/// be acknowledged or to fail. Returns `None` if the count cannot be determined.
 fn times_sent(batch: &BatchInfo, ghost: &CommittedLog, context: &Context<'_>) -> Option<usize> {
     let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
     let producers = running.filter_map(|slot| match &*slot.process {

@@ -219,7 +219,7 @@ impl AtLeastOnce {
                      processed {which}, and none will."
             );
             context.find(&INFO, ghost, Offset(start), || vec![line]);
-            // Mark the skipped offsets as processed, so that they are reported only once.
+            // Mark the skipped offsets as processed, so that the violation is reported only once.
             Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(gap);
         }
     }
@@ -255,7 +255,7 @@ impl Done {
         self.up_to = Some(up_to);
     }
 
-    /// Returns the unprocessed ranges from `start` up to, but not including, `committed`.
+    /// Returns the offset ranges in `start..committed` whose records the consumer group has not processed.
     fn gaps(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
         let Some(up_to) = self.up_to else { return Vec::new() };
         let all = up_to.max(start)..committed;

@@ -37,7 +37,8 @@ const SECOND: Micros = Micros(1_000_000);
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Iterations>>);
 
-/// The iterations of one consumer's `poll` loop in a time window that started less than a second ago.
+/// The number of iterations that one consumer's `poll` loop has made in the current one-second window, and the start
+/// time of that window.
 #[derive(Copy, Clone, Default, Debug)]
 struct Iterations {
     since: Time,

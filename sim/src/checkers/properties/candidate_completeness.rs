@@ -3,8 +3,9 @@
 //! The controller elects a leader from its ISR without inspecting any log, so this property is what makes a clean
 //! election safe. Once it is violated, the next election can lose records.
 //!
-//! A broker that has lost records stays in the ISR until the controller detects its failure. The restarted broker is
-//! not checked until it has heard from the controller, which first fences it or elects it.
+//! A broker that has lost records stays in the ISR until the controller detects the broker's failure. So a restarted
+//! broker is not checked until it has heard from the controller. By then the controller has either fenced the broker or
+//! elected it.
 
 use super::ghost::{Committed, Drop};
 use super::history::{Change, CommittedLog};

@@ -38,8 +38,8 @@ pub(in crate::checkers) fn on_delivery(
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
     let Some(membership) = consumer.member().map(|member| &member.membership) else { return };
     if membership.is_alone() {
-        // Skip a consumer that is not a group member. The coordinator accepts its commits only while the group is
-        // empty.
+        // Skip a consumer that is not a group member. The coordinator accepts offset commits from such a consumer only
+        // while the group is empty.
         return;
     }
     let (Some(group), Some(seen)) = (current(nodes, membership.group()), groups.get(membership.group()))

@@ -17,7 +17,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to data losses that the settings allow, such as an unclean leader election",
 };
 
-/// Reports a violation if a consumer receives records that the partition lost while the fetch response was in flight.
+/// Reports a violation if a consumer receives records that were lost from the partition while the fetch response was in
+/// flight.
 #[inline]
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };

@@ -73,8 +73,8 @@ mod tests {
             (Some(3), 7, true),
             (Some(7), 7, false),
             (Some(8), 7, false),
-            // These offset commits are not in the log, because they were lost or deleted, so the coordinator need not
-            // know them.
+            // These offset commits were lost or deleted, so they are not in the log. It is not a violation if the
+            // coordinator has not loaded them.
             (None, 10, false),
             (None, 1, false),
         ] {

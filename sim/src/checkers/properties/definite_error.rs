@@ -4,11 +4,13 @@
 //! errors. A `send()` call has definitely failed only if none of its attempts had an unknown outcome. A record is
 //! visible if a consumer received it, or if it is below the current leader's high watermark at the end of the run.
 //!
-//! This property holds in every simulated release and with every value of the release-dependent rules, because the list
-//! contains only errors that every release returns before it appends. The unit tests violate it with hand-made logs.
+//! This property holds in every simulated Kafka release, and with every combination of release-dependent behaviours.
+//! The reason is that a broker of any release returns a definite error only before it appends the record. The unit
+//! tests violate the property with hand-made logs.
 //!
-//! The checker identifies a `send()` call by the value of its first record, which serves as a name. It therefore skips
-//! generated records, which have no name, and records that the application sent again.
+//! The checker identifies a `send()` call by the value that the scenario gave to the call's first record. The checker
+//! therefore skips records that a workload generates, because they have no such value. It also skips records that the
+//! application sent again.
 
 use super::history::{CommittedLog, History};
 use super::ledger::{Ledger, Outcome};
@@ -88,8 +90,8 @@ pub(in crate::checkers) fn is_refused(
     (!acked && ledger.times_sent(partition.topic, name) == 1).then(|| name.clone())
 }
 
-/// Checks at the end of the run that no leader has committed a record that should not exist. Such a record's `send()`
-/// call failed with an error that guarantees that nothing was written.
+/// Some `send()` calls fail with an error that guarantees that nothing was written. This function checks at the end of
+/// the run that no leader has committed a record of such a call.
 pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };

@@ -32,7 +32,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          deleted",
 };
 
-/// The output records of a consume-transform-produce application that have the same value.
+/// A set of output records that all have the same value. A consume-transform-produce application wrote them.
 #[derive(Default)]
 struct Results {
     /// The partition and offset of each committed output record.

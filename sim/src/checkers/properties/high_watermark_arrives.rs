@@ -64,7 +64,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
     }
 }
 
-/// Returns the current leader and an ISR follower that has all committed records but a lower high watermark, if any.
+/// Looks for a follower in the ISR that has all committed records, but has a lower high watermark than the current
+/// leader. If there is one, returns the leader and that follower.
 fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| {
         seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark

@@ -26,8 +26,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
     for partition in history.partitions() {
         let Some(ghost) = history.get(partition) else { continue };
         let mut outside = missing(ghost);
-        // Read the current replica assignment instead of the last observed partition state. The observed state can
-        // still list a broker that was added by a reassignment that has since been cancelled, and that broker may keep
+        // Read the current replica assignment instead of the last observed partition state. After a reassignment is
+        // cancelled, the observed state can still list a broker that the reassignment added, and that broker may keep
         // its log.
         let assigned = context.nodes.control_plane().assigned(partition);
         outside.retain(|index| assigned.is_empty() || assigned.contains(&ghost.replicas[*index].broker));

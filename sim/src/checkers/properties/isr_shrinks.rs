@@ -30,7 +30,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          changed",
 };
 
-/// A log end offset of the leader that an ISR member has yet to reach, and the time at which the leader had it.
+/// Describes an ISR member that lags behind its leader. It holds an earlier log end offset of the leader that the
+/// member has not reached yet, and the time at which the leader's log ended there.
 #[derive(Clone, Debug)]
 pub struct Behind {
     leader: NodeId,

@@ -36,7 +36,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
     }
 }
 
-/// Returns the current leader and an ISR follower with a lower log start offset, if there is one.
+/// Looks for a follower in the ISR whose log start offset is lower than the current leader's. If there is one, returns
+/// the leader and that follower.
 fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| seen.start < leader.start)
 }

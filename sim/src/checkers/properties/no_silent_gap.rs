@@ -29,8 +29,8 @@ use kafka::log::partition_log::BatchInfo;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The end of the sentence that is added to a violation's report if the consumer skipped the first records of a
-/// recreated topic.
+/// The last words of a sentence in the report of a `no-silent-gap` violation. The sentence is added if the consumer
+/// skipped the first records of a topic that was deleted and created again.
 pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic with the same name.";
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -63,12 +63,12 @@ struct Reader {
     position: Offset,
     /// The batches that the consumer received, in offset order.
     reads: SharedList<Read>,
-    /// The offset ranges (end exclusive) that the consumer's position moved past although `poll` returned no records
-    /// from them.
+    /// The offset ranges (end exclusive) that the consumer passed over: its position advanced past them, but `poll`
+    /// returned no records from them.
     passed: Vec<(Offset, Offset)>,
-    /// The state at the time when the consumer's reads were last compared with the committed batches. It consists of
-    /// the number of times that the partition had lost committed batches ([`CommittedLog::rewrites`]), and the leader
-    /// epoch. The comparison is repeated when either value changes.
+    /// Two values from the time when the consumer's reads were last compared with the committed batches. The first is
+    /// how often the partition had lost committed batches (`CommittedLog::rewrites`). The second is the leader epoch.
+    /// The comparison is repeated when either value changes.
     compared: (u32, LeaderEpoch),
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -91,8 +91,8 @@ impl NoSilentGap {
         self.forget(node, None);
     }
 
-    /// Marks the consumers' positions in this partition as positions in a deleted topic. The consumers keep these
-    /// positions.
+    /// Called when a partition's topic is deleted. Consumers keep their positions in the partition, so this function
+    /// marks those positions as belonging to the deleted topic.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let readers = Arc::make_mut(&mut self.readers).iter_mut().filter(|((_, of), _)| *of == partition);
         readers.for_each(|(_, reader)| reader.is_of_deleted_topic = true);
@@ -220,8 +220,8 @@ impl Reader {
         let begin = self.start.max(ghost.deleted);
         let mut skipped = None;
         let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
-        // Two logs that are equal at one offset are normally also equal below it. After a data loss, though, lost
-        // batches may lie between batches that were kept.
+        // If two logs are equal at one offset, they are normally also equal below that offset. After a data loss this
+        // may not hold, because lost batches may lie between batches that were kept.
         let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
             let batch = &ghost.committed.get(index).expect("the index is below the length").batch;

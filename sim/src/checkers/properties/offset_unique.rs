@@ -21,9 +21,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          records that an operator has deleted",
 };
 
-/// Checks that a poll or an acknowledgement does not show a different record at an offset whose record is already
-/// known. If an earlier read returned a different record at some offset, returns that offset, even if the difference is
-/// not a violation.
+/// Checks that a poll or an acknowledgement does not contradict the record that is already known to be at an offset. If
+/// an earlier read returned a different record at some offset, this function returns that offset, even if the
+/// difference is not a violation.
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
@@ -100,8 +100,8 @@ fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &m
     let was_committed = ghost.committed_at(old.base_offset).is_some_and(|one| is_old(&one.batch))
         || ghost.lost.iter().any(|(one, _)| is_old(&one.batch));
     let deposed = ghost.unclean.is_some() && !was_committed;
-    // After a crash, a record that DeleteRecords removed may or may not be in the log again. If the record is not, a
-    // new record may get its offset.
+    // A crash may undo a DeleteRecords request, so a deleted record may or may not be in the log afterwards. If the
+    // deleted record is not in the log, a new record may be written at the same offset.
     let deleted = old.last_offset < ghost.deleted;
     if declared || deposed || deleted || ghost.declared_at(offset).is_some() {
         return;

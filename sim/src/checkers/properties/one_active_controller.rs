@@ -57,7 +57,8 @@ struct AcceptedRequest {
 pub(in crate::checkers) struct AcceptedRequests(Arc<Vec<AcceptedRequest>>);
 
 impl AcceptedRequests {
-    /// Checks whether a broker has accepted a request from a controller that it knows to be deposed.
+    /// Checks whether a broker has accepted a controller's request although the broker knows that this controller has
+    /// been deposed.
     pub(in crate::checkers) fn observe(&mut self, history: &History, context: &mut Context<'_>) {
         for (index, slot) in context.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);

@@ -36,9 +36,9 @@ type Name = Arc<str>;
 pub(in crate::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
-    /// Called when a static member receives its assignment or is fenced. After an assignment, checks that no other
-    /// process is a current member with the same `group.instance.id`. After fencing, checks that the member was not
-    /// fenced in favour of an older member id.
+    /// Called when a static member receives its assignment or is fenced. After an assignment, this function checks that
+    /// no other process is a current member with the same `group.instance.id`. After fencing, it checks that the
+    /// coordinator did not fence the member in favour of an older member id.
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,
@@ -77,8 +77,8 @@ impl OneMemberPerInstance {
         };
         let Some((other, _)) = wrong else { return };
         let Some(ghost) = super::groups_seen::offsets_partition(history, nodes, &group.name) else { return };
-        // The record in `__consumer_offsets` that holds the latest member id may have been lost in an unclean election
-        // or a power loss.
+        // Do not report a violation if `__consumer_offsets` has lost records in an unclean election or a power loss.
+        // The record with the latest member id may be among the lost records.
         if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
             return;
         }

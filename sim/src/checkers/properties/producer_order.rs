@@ -50,8 +50,8 @@ pub(in crate::checkers) fn on_delivery(
     for (neighbour, is_earlier) in [(before, true), (after, false)] {
         let Some((_, other, at)) = neighbour else { continue };
         let in_order = if is_earlier { at < *offset } else { at > *offset };
-        // If a deposed leader acknowledged a record and then lost it, no log has both that record and later ones, so
-        // their order is not checked.
+        // A deposed leader may have acknowledged a record and then lost it. In that case no log has both the lost
+        // record and the later records, so the order of those records is not checked.
         if in_order || !are_in_one_log(other, *send, ghost, context) {
             continue;
         }

@@ -42,8 +42,9 @@ pub(in crate::checkers) struct Reader {
     pub position: Offset,
     /// The base offset and CRC of the last batch that the consumer received.
     pub last: (Offset, u32),
-    /// Whether a reset of the consumer's position is justified. That is the case if, after the consumer read its last
-    /// batch, some leader lacked that batch or the position.
+    /// Whether a reset of the consumer's position is justified. A reset is justified if, at some time since the
+    /// consumer read its last batch, some leader's log did not contain that batch or did not reach the consumer's
+    /// position.
     pub has_cause: bool,
 }
 

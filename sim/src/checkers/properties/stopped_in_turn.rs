@@ -22,7 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to a topic that is being deleted",
 };
 
-/// A replica that was deleted by a StopReplica request that it should have rejected as stale.
+/// A replica that a stale StopReplica request has deleted. The broker should have rejected the request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Untimely {
     /// The node of the replica.

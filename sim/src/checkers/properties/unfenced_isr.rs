@@ -31,7 +31,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct UnfencedIsr {
     checked_offset: Offset,
-    /// The versions of the partition states and of the set of unfenced brokers at the last check.
+    /// The version number of the partition states at the last check. The next field is the version number of the set of
+    /// unfenced brokers at that time.
     states_version: u64,
     unfenced_version: u64,
     violations: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
@@ -75,7 +76,8 @@ impl UnfencedIsr {
     }
 }
 
-/// Returns the fenced brokers that are in the ISR of a partition that has a leader or other ISR members.
+/// Returns the fenced brokers that are wrongly in an ISR. A fenced broker may stay in an ISR only if it is the last
+/// member and the partition has no leader.
 pub(in crate::checkers) fn all_fenced_in_isrs(
     agreed: &dyn ControlPlane,
 ) -> BTreeSet<(TopicPartition, BrokerId)> {

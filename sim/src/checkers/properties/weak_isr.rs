@@ -1,5 +1,5 @@
-//! `weak-isr`: below its high watermark, a broker that acts as leader has the same records as every member of the ISR
-//! that this broker knows.
+//! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every ISR member. The ISR
+//! in question is that broker's own view of the ISR.
 
 use super::history::{Change, CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike};
 use super::{Context, PropertyInfo, PropertyKind};

@@ -125,8 +125,8 @@ pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Optio
     (!may_be_stored.any(|(_, offset)| Some(*offset) == stored)).then_some(*last)
 }
 
-/// Returns whether a consumer offset was passed to `sendOffsetsToTransaction` only in transactions that the application
-/// did not try to commit.
+/// Returns whether the consumer offset `stored` should not have been committed. That is the case if the offset was
+/// passed to `sendOffsetsToTransaction`, but the application tried to commit none of the transactions that contain it.
 pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
     let mut own = all.iter().filter(|(_, offset)| *offset == stored).peekable();
     own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())

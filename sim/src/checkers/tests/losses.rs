@@ -18,8 +18,8 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
         assert_eq!(audit.records[0].fate, Fate::Deleted(Offset(1)), "starts at {start}");
     }
-    // After an operator has deleted a record, a crash restores the leader's old log start offset. It is not a violation
-    // if a follower still lacks the deleted record.
+    // An operator has deleted a record, and a crash has then restored the leader's old log start offset, so the leader
+    // has the record again. A follower that lacks the deleted record is not a violation.
     let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
     small.ghost().replicas[1].batches.drop_front(1);
     small.ghost().ordered = Offset(1);

@@ -90,8 +90,9 @@ fn a_valid_position_must_not_be_reset() {
     let first = Delivery::PositionReset { partition: partition(), from: None, to: Offset(0) };
     assert_eq!(small().deliver(5, &first), [""; 0], "the consumer had no position");
 
-    // Resetting a consumer's position is not a violation if a leader's log ends before that position, has different
-    // records than the consumer read, or has deleted the batch that the consumer read.
+    // Resetting a consumer's position is not a violation in these three cases: a leader's log ends before that
+    // position, the log has different records than the consumer read, or the batch that the consumer read has been
+    // deleted from the log.
     for (log_of_2, start) in [("a0 b0", 0), ("a0 b0 x1 y1", 0), ("a0 b0 c0 d0", 3)] {
         let mut small = small();
         let seen = &mut small.ghost().replicas[1];

@@ -15,7 +15,8 @@ impl Quorum {
         Quorum { small: Small::new(["", "", ""], 0, 0), seen: QuorumSeen::default() }
     }
 
-    /// Observes a leader with this epoch, log and high watermark (`committed`). Returns the violated properties.
+    /// Shows the checkers a quorum leader with the given epoch, log (`text`) and high watermark (`committed`). Returns
+    /// the names of the violated properties.
     fn leads(
         &mut self,
         node: u16,

@@ -38,7 +38,7 @@ fn one_active_controller() {
     let deposed = StateChange { controller_epoch: ControllerEpoch(3), ..change() };
     assert_eq!(small.state(&deposed), ["one-active-controller"]);
     // When a leader changes the ISR, the partition state keeps the epoch of the controller that elected the leader. So
-    // in a state that a leader wrote, an old controller epoch is not a violation.
+    // an old controller epoch is not a violation if the leader wrote the partition state.
     assert_eq!(small.state(&StateChange { by_controller: false, ..deposed }), [""; 0]);
 }
 

@@ -62,7 +62,7 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.calls(PRODUCER, TransactionCommand::Commit, false);
     assert_eq!(small.end_of(4), Some(End::Unknown));
     assert_eq!(small.ledger.transactions.count().begun, 3);
-    // A transaction counts as open only while its application can still end it.
+    // A transaction counts as open only while its application can still commit or abort it.
     small.calls(PRODUCER, TransactionCommand::Begin, true);
     small.asks(PRODUCER, TransactionCommand::Abort);
     small.asks(PRODUCER, TransactionCommand::Begin);
