@@ -330,8 +330,8 @@ impl CommitError {
 /// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together. The producer will report one
-    /// outcome (acknowledged or failed) for all of them.
+    /// Producer: the producer has put `count` records of one [`Command::ProduceEach`] command into a group. It will
+    /// later report one outcome (acknowledged or failed) for the whole group of records.
     Taken {
         /// The identifier of the first record. The producer reports one outcome (acknowledged or failed) for the whole
         /// group of records, with this identifier.

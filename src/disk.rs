@@ -80,8 +80,8 @@ pub trait Disk {
 
     /// Opens a file, creating an empty one if `create` is set and there is none.
     fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError>;
-    /// Closes a file: this incarnation of the node will not use it again, through this or any other [`FileId`]. Closing
-    /// is optional. It allows the disk to free the file once the file is deleted.
+    /// Closes a file. After the call, the node will not use the file through any [`FileId`] until the node restarts.
+    /// Closing is optional, but lets the simulated disk free the file once the file is deleted.
     fn close(&mut self, file: FileId) {
         let _ = file;
     }

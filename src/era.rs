@@ -20,7 +20,7 @@ pub struct Release {
     fix: u8,
 }
 
-// Releases are compared as a single integer for speed, because every request looks up a version.
+// Releases are compared as a single integer for speed, because every request looks up its API version by release.
 impl Ord for Release {
     #[inline]
     fn cmp(&self, other: &Release) -> Ordering {

@@ -45,8 +45,8 @@ impl HashOrder {
         *era.release.look_up(&since).expect("the table of hash orders starts before every release")
     }
 
-    /// Returns the iteration order of a mutable map. The parameter `put` lists the keys in the order in which they were
-    /// inserted.
+    /// Returns the keys in the order in which a mutable hash map of this implementation iterates over them. The
+    /// parameter `put` lists the keys in insertion order.
     pub fn keys<K: JavaHash + Copy>(self, put: impl Iterator<Item = K>) -> Vec<K> {
         let mut keys: Vec<K> = put.collect();
         // A hash table starts with 16 buckets, and doubles when it is three quarters full.
@@ -71,8 +71,9 @@ impl HashOrder {
         keys
     }
 
-    /// Returns the partitions in the order in which Kafka iterates over a mutable set of them. `is_union` means that
-    /// Kafka built the set as the union of two sets, so that its hash table is no larger than its elements need.
+    /// Returns the partitions in the order in which Kafka iterates over a mutable Scala set that contains them.
+    /// `is_union` means that Kafka built the set as the union of two sets. The hash table of such a set is only as
+    /// large as its elements require.
     fn members(self, partitions: &BTreeSet<TopicPartition>, is_union: bool) -> Vec<TopicPartition> {
         let mut all: Vec<TopicPartition> = partitions.iter().copied().collect();
         match self {

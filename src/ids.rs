@@ -161,8 +161,8 @@ impl BrokerId {
 }
 
 impl CallId {
-    /// Creates a request id from the sending component of a node (`part`) and that component's own request counter
-    /// (`number`). The node uses `part` to route the response back to the component.
+    /// Creates a request id from two numbers. `part` identifies the component of the node that sends the request, and
+    /// `number` is that component's request counter. The node uses `part` to route the response back to the component.
     pub fn new(part: u8, number: u64) -> CallId {
         CallId(u64::from(part) << 56 | number)
     }

@@ -220,9 +220,9 @@ pub enum Grouping {
 }
 
 impl Grouping {
-    /// The Java method (`put` or `computeIfAbsent`) with which each release inserts keys. An entry applies from its
-    /// release on. A clean-up commit in Kafka, which has no JIRA number, changed the method and therefore the iteration
-    /// order.
+    /// The Java method (`put` or `computeIfAbsent`) with which Kafka inserts keys into the map, by release. Each row
+    /// applies from its release on. The method changed in a clean-up commit that has no JIRA number, and that commit
+    /// therefore changed the map's iteration order.
     const SINCE: &'static [(Release, Grouping)] =
         &[(Release::FIRST, Grouping::Behind), (Release::new(2, 1, 0), Grouping::InFront)];
 

@@ -55,23 +55,24 @@ pub enum Channel {
     Data,
     /// A consumer's connection to its coordinator.
     Coordinator,
-    /// A follower's fetcher thread: `ReplicaFetcherThread-<n>`.
+    /// The connection of a follower's fetcher thread (`ReplicaFetcherThread-<n>`) to the leader.
     Fetcher(u8),
-    /// From the controller to a broker: LeaderAndIsr, StopReplica, UpdateMetadata.
+    /// A connection from the controller to a broker, for LeaderAndIsr, StopReplica and UpdateMetadata.
     Controller,
-    /// From a broker to the controller: AlterPartition and ControlledShutdown.
+    /// A connection from a broker to the controller, for AlterPartition and ControlledShutdown.
     ToController,
-    /// To ZooKeeper: one session at a time.
+    /// A connection to ZooKeeper. It carries one ZooKeeper session at a time.
     ZooKeeper,
-    /// To a node of the metadata quorum, for Raft requests.
+    /// A connection to a node of the metadata quorum, for Raft requests.
     Raft,
-    /// From a broker to the KRaft controller: registration and heartbeats.
+    /// A connection from a broker to the KRaft controller, for registration and heartbeats.
     Heartbeat,
-    /// From a broker to the KRaft controller: forwarded admin requests.
+    /// A connection from a broker to the KRaft controller, for forwarded admin requests.
     Forwarding,
-    /// From the transaction coordinator to partition leaders: commit and abort markers.
+    /// A connection from the transaction coordinator to a partition leader, for commit and abort markers.
     TxnMarkers,
-    /// From a partition leader to the transaction coordinator, to verify that a transaction is open (KIP-890).
+    /// A connection from a partition leader to the transaction coordinator, to verify that a transaction is open
+    /// (KIP-890).
     AddPartitionsToTxn,
 }
 
@@ -317,12 +318,12 @@ impl Env<'_> {
         }
     }
 
-    /// Makes a decision that depends on the Kafka release, by calling `decision` with this node's value of `rule`. If
-    /// the value from another release would lead to a different decision, reports that difference to the simulator as
-    /// an event.
+    /// Makes a decision that depends on the Kafka release. `rule` is this node's variant of a release-specific
+    /// behaviour, and the result is `decision(rule)`. If the variant of another release would give a different result,
+    /// this function also reports an event to the simulator.
     ///
-    /// Code that already reports an event about the decision does not call this function. Such code evaluates the rule
-    /// directly and includes a [`Decided`] in its event.
+    /// Code that already reports its own event about the decision does not call this function. Such code evaluates the
+    /// rule directly and includes a [`Decided`] in its event.
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {

@@ -48,5 +48,6 @@ pub enum Periodic {
 }
 
 /// A function that takes a periodic task and the length of its period, and returns how much of the current period has
-/// elapsed. The result is less than the period. For the same process, repeated calls return the same result.
+/// elapsed. The result is less than the period. Within one simulated process, the function always returns the same
+/// result for the same arguments.
 pub type Phase<'a> = &'a dyn Fn(Periodic, Micros) -> Micros;

@@ -25,7 +25,8 @@ pub(super) struct RequestContext {
 }
 
 impl RequestContext {
-    /// Returns the part of the request context that a coordinator keeps until it responds to the request.
+    /// Returns the reply handle and API version of the request. A coordinator keeps these until it responds to the
+    /// request.
     pub fn requester(self) -> Requester {
         Requester { to: self.reply_to, version: self.version }
     }

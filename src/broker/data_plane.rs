@@ -43,8 +43,8 @@ pub trait ConfigRepository {
 /// Which leaders a replica can follow, and what it does when its leader is unavailable.
 #[derive(Copy, Clone)]
 pub(in crate::broker) enum Leaders<'a> {
-    /// A replica follows only a leader that is live in the metadata cache. With any other leader, or none, the replica
-    /// keeps its role (`makeFollowers`).
+    /// A replica becomes a follower only if the metadata cache lists its leader as live. If the leader is not live, or
+    /// the partition has no leader, the replica keeps its current role (`makeFollowers`).
     Alive,
     /// A replica can fetch from any registered broker. This variant holds a function that returns a broker's address.
     /// The replica becomes a follower even if its leader is not registered (`applyLocalFollowersDelta`).
@@ -233,7 +233,7 @@ impl DataPlane {
                     None => self.fetchers.remove(partition),
                 }),
                 None => {
-                    // Kafka logs the unavailable leader and returns no error.
+                    // If the leader is unavailable, Kafka only writes a log message. The response contains no error.
                     env.note(|| Note::Replica(partition, ReplicaNote::LeaderUnavailable { epoch, leader }));
                     self.replicas.start_high_watermark_checkpoint(env.now);
                     let made = match self.era.rules.leaderless_checkpoint.makes_replica() {

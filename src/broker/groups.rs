@@ -9,8 +9,8 @@
 //!    Its other partitions are committed.
 //! 3. The coordinator's records are appended with `acks=all`. The coordinator is notified when the high watermark has
 //!    passed them or the append has failed.
-//! 4. When this broker becomes leader of a partition of `__consumer_offsets`, the partition's groups are loaded from
-//!    the log in the next step. When it loses leadership or the replica is deleted, they are unloaded.
+//! 4. When this broker becomes leader of a partition of `__consumer_offsets`, it loads the partition's groups from the
+//!    log afterwards, in a separate task. When it loses leadership or the replica is deleted, it unloads them.
 //!
 //! Kafka reads the topic's partition count at start-up. This broker looks it up whenever it is needed.
 

@@ -1,5 +1,5 @@
-//! Shifts the schedules of a broker's periodic tasks, so that the tasks do not all run at the same moment. A broker
-//! that has been running for a long time has such schedules ([`crate::phases`]).
+//! Shifts the schedules of a broker's periodic tasks, so that the tasks do not all run at the same moment. This
+//! simulates a broker that has been running for a long time, whose tasks are not aligned ([`crate::phases`]).
 
 use crate::broker::Broker;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};

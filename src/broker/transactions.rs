@@ -2,8 +2,8 @@
 //! `TransactionStateManager` to `ReplicaManager`): routes requests to it, appends its records, and sends its markers to
 //! partition leaders.
 //!
-//! 1. When this broker becomes leader of a partition of `__transaction_state`, the partition's transactional ids are
-//!    loaded from the log in the next step. When it loses leadership, they are unloaded.
+//! 1. When this broker becomes leader of a partition of `__transaction_state`, it loads the partition's transactional
+//!    ids from the log afterwards, in a separate task. When it loses leadership, it unloads them.
 //! 2. The coordinator's records are appended with `acks=all`. The coordinator is notified when the high watermark has
 //!    passed them or the append has failed.
 //! 3. Markers use dedicated connections, with one request in flight to each broker, including this one.
@@ -44,8 +44,9 @@ const RECONNECT: Micros = Micros::from_millis(50);
 /// The default of `transaction.state.log.load.buffer.size`.
 const LOAD_BUFFER: u32 = 5 << 20;
 
-/// The minimum and maximum backoff for resending a refused marker. The backoff doubles with each failure. Kafka resends
-/// immediately, thousands of times per second for as long as an ISR is too small.
+/// The minimum and maximum backoff for resending a transaction marker that a leader refused. The backoff doubles with
+/// each failure. Real Kafka has no such backoff: it resends thousands of times per second for as long as an ISR is too
+/// small.
 const MARKER_PAUSE: (Micros, Micros) = (Micros(250), Micros::from_millis(100));
 
 /// A WriteTxnMarkers request in flight to a broker.
@@ -224,7 +225,8 @@ impl DataPlane {
         (deadline != Time::NEVER).then_some(deadline)
     }
 
-    /// Loads newly led partitions of `__transaction_state`, and handles the transaction timeouts that are due.
+    /// Loads the partitions of `__transaction_state` that this broker has become leader of, and handles the transaction
+    /// timeouts that are due.
     pub(super) fn wake_transactions(&mut self, env: &mut Env<'_>) {
         while let Some(partition) =
             self.transactions.as_ref().and_then(|transactions| transactions.coordinator.to_load(env.now))
@@ -374,9 +376,9 @@ impl DataPlane {
     }
 }
 
-/// Returns the request version to use. That is normally the negotiated version `agreed`, but it is `needs` if this
-/// release does not have version `needs`. The exception exists because a scenario can enable a newer behaviour in an
-/// older release, and that behaviour may need a newer request version.
+/// Returns the request version to use: normally the negotiated version, `agreed`. If the simulated release is too old
+/// to have version `needs`, returns `needs` anyway. The reason is that a scenario can enable a newer behaviour in an
+/// older release, and that behaviour may require the newer request version.
 pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 {
     if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }

@@ -44,8 +44,8 @@ const RETRY_FOR: Micros = Micros::from_millis(100);
 /// The first Produce version that supports TRANSACTION_ABORTABLE.
 const KNOWS_ABORTABLE: i16 = 11;
 
-/// For each release: whether the partition's open transaction counts as a different transaction if it has a different
-/// producer epoch than the write.
+/// Whether a release compares producer epochs to tell transactions apart. If it does, a write belongs to a new
+/// transaction when its producer epoch differs from that of the producer's open transaction in the partition.
 const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// Partitions of a request, each with its error.
@@ -205,9 +205,9 @@ impl DataPlane {
         }
     }
 
-    /// Returns whether this broker leads the partition and the log does not yet contain any record of the producer's
-    /// current transaction. The log may still show the previous transaction as open, because its marker may be in
-    /// flight.
+    /// Returns whether a write would start a transaction in the partition: this broker is the leader, and the log has
+    /// no record of the producer's current transaction yet. The log may still show the producer's previous transaction
+    /// as open, because the marker that ends it may be in flight.
     fn starts_transaction(&self, partition: TopicPartition, producer: ProducerIdAndEpoch) -> bool {
         let Some(replica) = self.replicas.partition(partition).filter(|replica| replica.is_leader()) else {
             return false;
@@ -304,8 +304,9 @@ impl DataPlane {
         let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
         if is_busy && env.now + RETRY_BACKOFF <= all[place].until {
             (all[place].call, all[place].not_before) = (None, env.now + RETRY_BACKOFF);
-            // Each attempt to verify the transaction has its own verification guard. A transaction marker that arrived
-            // before this retry therefore does not invalidate the retry, and is forgotten.
+            // In Kafka, each attempt to verify the transaction has its own `VerificationGuard`. A transaction marker
+            // that arrived before this retry therefore does not invalidate the retry, so the list of such markers is
+            // cleared.
             all[place].ended.clear();
             return;
         }
@@ -328,9 +329,9 @@ impl DataPlane {
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
             if known.is_some() {
-                // The log now has a batch from this producer, so the leader can stop tracking the lowest sequence
-                // number that the producer has sent. Such a tracking entry can be left over from a batch that passed
-                // transaction verification but was then rejected.
+                // The log has a batch from this producer, so the leader can stop tracking the lowest sequence number
+                // that the producer has sent. The leader may still be tracking that number because an earlier batch
+                // passed transaction verification but was then rejected.
                 verifications.lowest.remove(&(partition, producer.0));
             }
             let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));

@@ -19,7 +19,8 @@ use std::sync::OnceLock;
 /// limit that a real cluster reaches only after days or months.
 pub(super) const TRIAL_SETTINGS: [(ConfigKind, &str); 2] = [
     (ConfigKind::Broker, "trial.first.producer.epoch\tSHORT\t0.11.0-: 0\t[0,...,32766]"),
-    // Before 2.5 a partition leader requires the first batch of a producer to have sequence number 0.
+    // This setting exists only from 2.5 on. Before 2.5, a partition leader requires the first batch of a producer to
+    // have sequence number 0.
     (ConfigKind::Producer, "trial.first.sequence\tINT\t2.5-: 0\t[0,...,2147483647]"),
 ];
 
@@ -77,7 +78,8 @@ enum Validator {
     NotEmpty,
 }
 
-/// The values of one column of a setting's definition, by release range.
+/// One property of a setting, such as its type or default, with the value that the property has in each range of
+/// releases.
 #[derive(Clone, Debug)]
 struct Runs<T> {
     runs: Vec<Run<T>>,
@@ -266,8 +268,8 @@ impl Definition {
 
     /// Describes the releases that have the setting, for example `2.1 and later`.
     pub fn known_in_words(&self) -> String {
-        // The releases that have a setting may form several ranges. A setting that was added in a patch release can be
-        // missing from the first releases of the next minor version.
+        // The releases that have a setting may form several ranges. For example, a setting that was added in a patch
+        // release can be missing from the first releases of the next minor version.
         let together = |one: &Run<_>, next: &Run<_>| Release::follow_each_other(one.range, next.range);
         let parts = self.defaults.runs.chunk_by(together).map(|runs| {
             let (first, last) = (runs[0].lines.0, runs[runs.len() - 1].lines.1);

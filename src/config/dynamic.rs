@@ -105,7 +105,8 @@ pub fn reconfiguration(name: &str) -> Reconfiguration {
 }
 
 impl TransactionConfig {
-    /// Returns a copy with the dynamic broker settings of kind [`Reconfiguration::OfProducers`] applied.
+    /// Returns a copy of this config with new values for the dynamic broker settings that affect producer state
+    /// ([`Reconfiguration::OfProducers`]).
     pub(crate) fn reconfigured(
         &self,
         era: &Era,

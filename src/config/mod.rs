@@ -256,8 +256,8 @@ mod tests {
             let listed = match kind {
                 ConfigKind::Broker => broker::effective().collect::<std::collections::BTreeSet<_>>().len(),
                 ConfigKind::Topic => topic::TOPIC_SETTINGS.len(),
-                // Subtract 2 because two backoff settings appear twice in a client's list of settings. Each is listed
-                // once for its own field, and once as the fallback for another field.
+                // Subtract 2 because two backoff settings appear twice in a client's list of settings. Each of the two
+                // is read into its own config field, and is read again as the fallback value of another field.
                 ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
                 ConfigKind::Consumer => consumer::effective().count() - 2,
             };

@@ -191,8 +191,9 @@ impl ProducerConfig {
         all.into_iter().find(is_against).map(|(name, _, expected)| (name, expected))
     }
 
-    /// Returns a `delivery.timeout.ms` that allows for one attempt. An explicit value that is too low is rejected, and
-    /// a default that is too low is raised (`KafkaProducer.configureDeliveryTimeout`).
+    /// Returns a `delivery.timeout.ms` that is long enough for one send attempt (`linger.ms` plus
+    /// `request.timeout.ms`). An explicit value that is too low is rejected, and a default that is too low is raised
+    /// (`KafkaProducer.configureDeliveryTimeout`).
     fn configure_delivery_timeout(&self, values: &Values<'_>) -> Result<Option<Micros>, ConfigError> {
         let Some(timeout) = self.delivery_timeout else { return Ok(None) };
         let longest = Micros::from_millis(i64::from(i32::MAX));

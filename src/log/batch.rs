@@ -216,8 +216,8 @@ impl BatchHeader {
         })
     }
 
-    /// Returns a v1 header that never passes validation. The header represents a corrupt entry that is too short for
-    /// the message format that the entry's magic byte indicates.
+    /// Returns a header of message format v1 that never passes validation. The header is a placeholder for a corrupt
+    /// log entry: one that is shorter than its magic byte requires.
     pub(super) fn damaged(bytes: &[u8]) -> Option<BatchHeader> {
         let mut head: [u8; message_set::V1_HEADER_LENGTH] = bytes.get(..26)?.try_into().ok()?;
         head[16] = 1;

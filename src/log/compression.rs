@@ -143,7 +143,8 @@ mod zstandard {
     }
 }
 
-/// Zstandard in pure Rust, for WebAssembly. Its output is larger, so a run that uses zstd has a different hash there.
+/// The zstd codec for WebAssembly builds, in pure Rust. Its output is larger than that of the native codec. A simulated
+/// run that uses zstd therefore has a different hash in WebAssembly than in a native build.
 #[cfg(target_family = "wasm")]
 mod zstandard {
     pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {

@@ -68,8 +68,8 @@ pub fn down(batch: &RecordBatch, from: Offset) -> Result<Vec<RecordBatch>, Recor
     Ok(entries)
 }
 
-/// Down-converts fetched batches for a client at offset `from` that supports only format v1. Entries that are already
-/// in an old format stay unchanged.
+/// Down-converts fetched batches for a client that supports only message format v1. `from` is the client's fetch
+/// offset. Entries that are already in an old format stay unchanged.
 ///
 /// # Errors
 /// Returns an error if a batch cannot be decoded, or if format v1 does not support the first batch's compression.

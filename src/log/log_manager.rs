@@ -347,7 +347,8 @@ impl LogManager {
         self.checkpoint_high_watermarks_again(offsets, &mut Written::default(), disk)
     }
 
-    /// Like [`LogManager::checkpoint_high_watermarks`], but reuses the text in `written` if the offsets are unchanged.
+    /// Like [`LogManager::checkpoint_high_watermarks`], but does not format the file's text again if the offsets are
+    /// unchanged. `written` caches the text from the previous call.
     ///
     /// # Errors
     /// Returns an error if the disk fails.

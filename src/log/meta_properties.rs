@@ -27,7 +27,8 @@ const DIRECTORY_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::n
 /// Generates the id of a node's only log directory. The id is derived from the node id and from `now`, the time at
 /// which the directory is formatted.
 fn directory_of(node: BrokerId, now: Time) -> DirectoryId {
-    // Kafka generates a random id. This id is derived from the node and the time, and is above Kafka's reserved ids.
+    // Kafka generates a random directory id. The simulation derives the id from the node id and the time instead, and
+    // keeps it above the range of ids that Kafka reserves.
     DirectoryId((u128::from(now.0) << 64) | (0xD1_0000_0000 + node.0 as u128))
 }
 

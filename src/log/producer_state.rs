@@ -299,8 +299,8 @@ impl ProducerStates {
         }
     }
 
-    /// Handles a new log start offset: removes producers whose records are all deleted, if rule `producer-memory` says
-    /// so.
+    /// Handles a new log start offset. In some releases (rule `producer-memory`), this removes the state of each
+    /// producer whose records have all been deleted.
     pub(super) fn log_starts_at(&mut self, start: Offset, rules: &LogRules) {
         let is_deleted =
             |entry: &ProducerEntry| entry.batches.back().is_none_or(|last| last.last_offset < start);

@@ -143,7 +143,8 @@ pub fn numbered(
     seal(BatchHeader { producer_id, producer_epoch, base_sequence, ..batch.header }, batch.records.clone())
 }
 
-/// Returns a copy of the batch as part of a producer's transaction. As in coordinator writes, the base sequence is 0.
+/// Returns a copy of the batch that is marked as part of a producer's transaction. The base sequence is 0, as in the
+/// transactional batches that the group coordinator writes.
 pub fn transactional(batch: &RecordBatch, (producer_id, producer_epoch): ProducerIdAndEpoch) -> RecordBatch {
     let attributes = batch.header.attributes | TRANSACTIONAL;
     let header = BatchHeader { attributes, producer_id, producer_epoch, base_sequence: 0, ..batch.header };

@@ -62,13 +62,15 @@ pub struct Added {
     pub last_offset: Offset,
     /// The total size of the appended batches, in bytes.
     pub size: u64,
-    /// The largest timestamp, and the last offset of the first batch or entry that has it.
+    /// The largest timestamp in the append, paired with an offset. The offset is the last offset of the earliest batch
+    /// (or entry) that contains this timestamp.
     pub largest_timestamp: TimestampOffset,
 }
 
 impl Added {
-    /// Summarizes these batches or entries. `first_offset` is separate because the first entry may start before the
-    /// offset in its header (see [`super::message_set`]).
+    /// Summarizes these batches (format v2) or entries (older formats). `first_offset` is a separate parameter because
+    /// the header of a compressed entry stores the offset of its last record, not its first (see
+    /// [`super::message_set`]).
     pub fn of(first_offset: Offset, entries: &[RecordBatch]) -> Added {
         let time = |entry: &RecordBatch| TimestampOffset {
             timestamp: entry.header.max_timestamp,
@@ -139,7 +141,8 @@ impl Segment {
 
     /// Whether an append must go into a new segment.
     pub fn must_roll(&self, added: &Added, config: &TopicConfig, now: Time) -> bool {
-        // Kafka tests `size > segment.bytes - messages` with signed numbers. This form avoids an unsigned underflow.
+        // Kafka tests `size > segment.bytes - messages` with signed numbers. The code below adds instead of
+        // subtracting, because its numbers are unsigned and could underflow.
         self.size + added.size > config.segment_bytes
             || (self.size > 0 && self.exceeds_segment_ms(added.largest_timestamp.timestamp, now, config))
             || self.offset_index.is_full(config.segment_index_bytes)

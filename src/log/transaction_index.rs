@@ -37,7 +37,7 @@ pub struct IndexedAbort {
     pub first: Offset,
     /// The offset of the abort marker.
     pub marker: Offset,
-    /// The last stable offset once the marker is committed.
+    /// The last stable offset that the log has once the high watermark has passed the abort marker.
     pub last_stable: Offset,
 }
 

@@ -109,8 +109,8 @@ records! {
         is_migrating_zk_broker: bool [2..],
         /// The incarnation id of the broker's process.
         incarnation_id: IncarnationId,
-        /// The new broker epoch. It is the offset in the metadata log at which the controller's write that contains
-        /// this record starts.
+        /// The new broker epoch. The controller appends this record in one write, possibly with other records. The
+        /// epoch is the metadata log offset of the first record of that write.
         broker_epoch: BrokerEpoch,
         /// The listeners of the broker.
         end_points: Vec<BrokerEndpoint>,

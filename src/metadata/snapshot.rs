@@ -96,7 +96,8 @@ impl MetadataImage {
         records.iter().map(|record| record.encode(version.record_version(record))).collect()
     }
 
-    /// Returns the differences between an earlier image and this one, regardless of the records in between.
+    /// Returns the differences between an earlier metadata image and this one. Only the two images are compared, not
+    /// the records that were replayed between them.
     pub fn changes_since(&self, before: &MetadataImage) -> Vec<Change> {
         let mut changes = Vec::new();
         if self.brokers != before.brokers {

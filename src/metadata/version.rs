@@ -199,8 +199,8 @@ predicates! {
     is_broker_registration_change_record_supported from IBP_3_3_IV2;
     /// Whether the metadata log records that a broker is in controlled shutdown.
     is_in_controlled_shutdown_state_supported from IBP_3_3_IV3;
-    /// Whether migration from ZooKeeper is supported. New clusters of 3.5 to 3.9 then record that no migration is
-    /// running.
+    /// Whether migration from ZooKeeper is supported. If it is, a new cluster of Kafka 3.5 to 3.9 writes a metadata
+    /// record that says that no migration is running.
     is_migration_supported from IBP_3_4_IV0;
     /// Whether metadata transactions are supported, so that one atomic change may span several batches.
     is_metadata_transaction_supported from IBP_3_6_IV1;

@@ -24,7 +24,8 @@ use crate::rules::quorum::isr_order::IsrOrder;
 use crate::time::Micros;
 use std::collections::BTreeMap;
 
-/// Returns, for each member of a partition's ISR, the broker epoch at which that member was in sync.
+/// A function that returns, for each member of a partition's ISR, the broker epoch that the member had when it was in
+/// sync.
 pub type LivesOf<'a> = dyn Fn(TopicPartition, &[BrokerId]) -> Vec<Option<BrokerEpoch>> + 'a;
 
 /// The backoff after a top-level error in an AlterPartition response.

@@ -151,7 +151,7 @@ impl ControlPlane {
     }
 
     /// Shifts the schedules of the control plane's periodic tasks, so that the tasks do not all run at the same moment.
-    /// A broker that has been running for a long time has such schedules.
+    /// This simulates a broker that has been running for a long time, whose tasks are not aligned.
     pub fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.shift_phases(now, data, phase),

@@ -80,7 +80,7 @@ impl FetchStates {
         self.states.iter().find(|state| state.partition == partition)
     }
 
-    /// Sets a partition's state and moves it to the end.
+    /// Sets a partition's fetch state, and moves the partition to the end of the fetcher's list.
     pub fn put(&mut self, state: FetchState) {
         self.remove(state.partition);
         self.states.push(state);

@@ -101,7 +101,8 @@ impl ReplicaManager {
         if fit { Ok(()) } else { Err(LogError::TooLarge) }
     }
 
-    /// Handles a batch that starts below the log end offset: restarts the log at that batch, or returns an error.
+    /// Handles a fetched batch that starts below the follower's log end offset. Either empties the log so that it
+    /// starts at that batch, or returns an error.
     fn handle_overlapping_batch(
         &mut self,
         tp: TopicPartition,

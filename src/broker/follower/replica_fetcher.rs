@@ -427,7 +427,8 @@ impl ReplicaFetcher {
             epoch_end: truncation::questions_version(own, peer),
         };
         self.transition(Connection::Connected(versions));
-        // A leader that is too old to detect divergence in a Fetch needs OffsetsForLeaderEpoch instead.
+        // If the leader is too old to report a diverging epoch in its Fetch responses, the follower must send
+        // OffsetsForLeaderEpoch to find its truncation offset.
         let finds = truncation::fetch_finds_divergence(versions.fetch);
         if truncation::cuts_on_fetch(own.rules.truncation) && !finds {
             let states: Vec<FetchState> = self.partitions.iter().copied().collect();

@@ -481,7 +481,7 @@ fn out_of_range_restarts_the_log_only_below_the_leaders_log_start() {
 
 #[test]
 fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log() {
-    // KAFKA-6975: fixed in 1.0.2, 1.1.1 and 2.0.0.
+    // This test covers the Kafka bug KAFKA-6975, which was fixed in 1.0.2, 1.1.1 and 2.0.0.
     for (release, ends) in
         [("0.11.0.2", true), ("1.0.1", true), ("1.0.2", false), ("1.1.0", true), ("2.8", false)]
     {
@@ -494,7 +494,7 @@ fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log
         fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
         fixture.listed("a-0", 9);
         fixture.listed("a-0", 7);
-        // The leader's log starts in the middle of a batch from 5 to 8.
+        // The leader's log start offset is 7, which is in the middle of a batch with offsets 5 to 8.
         let mut long = batch(5, 0);
         (long.header.last_offset_delta, long.header.records_count) = (3, 4);
         long.header.crc = long.header.compute_crc(&long.records);

@@ -164,8 +164,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Writes the high watermark checkpoint. Leaves the file unchanged while no replica is assigned, because
-    /// `ReplicaManager.checkpointHighWatermarks` writes only the directories of assigned replicas.
+    /// Writes the high watermark checkpoint. Leaves the file unchanged while the controller has assigned no replica to
+    /// this broker. Kafka's `ReplicaManager.checkpointHighWatermarks` also writes the file only in log directories that
+    /// hold an assigned replica.
     fn checkpoint_high_watermarks(&mut self, env: &mut Env<'_>) -> Result<(), LogError> {
         if !self.partitions.values().any(|partition| partition.hosted) {
             return Ok(());

@@ -57,8 +57,8 @@ pub(in crate::broker) struct ReadState {
     is_outside_isr: bool,
     /// The preferred read replica for the consumer. If set, the response has no records.
     preferred: Option<BrokerId>,
-    /// Whether an earlier response in the fetch session already contained these offsets, so that this response omits
-    /// the partition.
+    /// Whether an earlier response in the fetch session already contained the partition's current high watermark and
+    /// log start offset. If so, this response can omit the partition.
     was_sent: bool,
 }
 
@@ -70,7 +70,8 @@ impl CheckedPartition {
 }
 
 impl ReadState {
-    /// Returns whether further fetches of the partition have no effect until the partition changes.
+    /// Returns whether the partition is idle: repeating the fetch would return nothing new and change no state, until
+    /// the partition itself changes.
     pub fn is_idle(&self) -> bool {
         self.was_sent && !self.is_urgent && !self.is_outside_isr
     }
@@ -289,7 +290,8 @@ impl ReplicaManager {
         FetchResponse { cut_off, ..FetchResponse::of(partitions) }.for_version(fetch.version)
     }
 
-    /// Returns how many bytes of the next batch after `read` still fit into `max_bytes`.
+    /// Returns the size of the partial batch at the end of a fetch response. The batches in `read` are returned whole,
+    /// and the next batch is cut off where the response reaches `max_bytes`.
     fn partial_batch_bytes(
         &self,
         requested: &FetchPartition,

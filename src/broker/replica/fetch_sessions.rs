@@ -69,7 +69,8 @@ pub(super) struct FetchSession {
     partitions: Vec<CachedPartition>,
     /// Whether no partition of the fetch session has anything new to return.
     idle: bool,
-    /// The cached partition list for the next request, valid unless that request changes the session.
+    /// The session's partitions, cached as a list for the next Fetch request. The list is valid unless that request
+    /// changes the session.
     requested: Option<Arc<Vec<FetchPartition>>>,
     /// The session's partitions in any order, as a watch list for the purgatory.
     watched: Arc<[TopicPartition]>,
@@ -87,8 +88,9 @@ struct CachedPartition {
     moves_to_end: bool,
     /// Whether the partition has nothing new to return.
     idle: bool,
-    /// The fetch session's request count at the moment when the follower's last fetch time was copied to this
-    /// partition. If the session has received more requests since then, the partition's copy is out of date.
+    /// The number of requests that the fetch session had received when the follower's last fetch time was copied from
+    /// the session to this partition. If the session has received more requests since then, the copied time is out of
+    /// date.
     applied_requests: u32,
 }
 
@@ -244,8 +246,8 @@ impl FetchSessions {
             }
             FetchContext::Incremental(metadata) => {
                 response.session = metadata.session;
-                // The session may have been evicted, or may have moved on to a newer request after the fetcher
-                // reconnected.
+                // While this fetch was waiting, its session may have been evicted. The session may also have received a
+                // newer request, if the fetcher reconnected.
                 let session = self.sessions.get_mut(&metadata.session);
                 let Some(session) = session.filter(|session| session.epoch == metadata.next().epoch) else {
                     return;
@@ -306,7 +308,7 @@ impl FetchSessions {
     }
 
     /// Returns whether a follower's fetch time can be stored in its fetch session, to be copied to the partitions
-    /// later. Returns false if the new time would overwrite an earlier fetch time that must be copied first.
+    /// later. Returns false if an earlier fetch time of this follower must be copied to the partitions first.
     pub fn may_defer(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
         let session = self.at_request(context).filter(|session| session.last_fetch_time <= now);
         let is_same = |id: &i32| {
@@ -354,8 +356,8 @@ impl FetchSessions {
         !self.deferred.is_empty()
     }
 
-    /// Removes and returns the follower fetch times that have not been copied to their partitions yet. The caller must
-    /// copy them.
+    /// Removes and returns the followers' last fetch times that are stored only in fetch sessions so far. The caller
+    /// must copy each time to the state that the leader keeps for that follower in the partition.
     pub fn take_deferred(&mut self) -> Vec<(TopicPartition, BrokerId, Timestamp)> {
         let mut all = Vec::new();
         for (follower, id) in std::mem::take(&mut self.deferred) {

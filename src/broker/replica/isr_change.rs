@@ -38,7 +38,7 @@ pub(in crate::broker) struct IsrWrites {
     wanted: Vec<IsrWrite>,
     /// The partitions that the current check for lagging followers has not visited yet, in reverse order.
     round: Vec<TopicPartition>,
-    /// The check for lagging followers waits for the ISR write of this partition to complete.
+    /// The partition whose ISR write the check for lagging followers is waiting for, if any.
     waits_at: Option<TopicPartition>,
 }
 
@@ -137,8 +137,8 @@ impl ReplicaManager {
         self.continue_lag_check(env);
     }
 
-    /// Returns the time at which the last lag check was due, and the maximum lag. Returns `None` while an ISR change is
-    /// pending or queued.
+    /// Returns the time at which the last check for lagging followers was due, and `replica.lag.time.max.ms`. Returns
+    /// `None` while an ISR change of the partition is pending or queued.
     pub(in crate::broker) fn last_lag_check(&self, tp: TopicPartition) -> Option<(Time, Micros)> {
         let leader = self.partition(tp)?.leader()?;
         let next = self.timers.get(TimerKey::LagCheck)?;

@@ -198,8 +198,9 @@ impl LeaderState {
         self.pending.as_ref().map_or(&self.isr, |proposal| &proposal.maximal)
     }
 
-    /// Computes the candidate for the high watermark from the leader's log end offset. The caller uses it only if it is
-    /// higher than the current value. `may_enter` says whether a replica outside the ISR is eligible to join.
+    /// Computes a candidate for the new high watermark. The caller uses the candidate only if it is higher than the
+    /// current high watermark. `own_end` is the leader's log end offset, and `may_enter` says whether a replica outside
+    /// the ISR is eligible to join the ISR.
     pub fn high_watermark(
         &self,
         (rule, planted): (HighWatermark, Planted),

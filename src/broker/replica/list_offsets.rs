@@ -117,8 +117,8 @@ impl ReplicaManager {
                 };
                 match found {
                     Some((offset, at)) => Ok(listed(offset, at, log.epoch_at(offset))),
-                    // On a new leader, a lookup by timestamp may find no record only because the high watermark has not
-                    // caught up yet.
+                    // The lookup by timestamp found no record. On a new leader, the only reason may be that the high
+                    // watermark has not caught up yet.
                     None => known.map(|()| listed(Offset::NONE, Timestamp::NONE, None)),
                 }
             }

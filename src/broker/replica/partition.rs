@@ -32,8 +32,8 @@ pub struct Partition {
     pub log: PartitionLog,
     /// The replica's high watermark, which is never above the log end offset.
     pub high_watermark: Offset,
-    /// Whether a real Kafka broker would have a high watermark below the log start offset here. In that state a leader
-    /// cannot advance the high watermark (rule `emptied-log`).
+    /// Whether, on a real Kafka broker, this replica's high watermark would be below its log start offset. In that
+    /// state a leader cannot advance the high watermark (rule `emptied-log`).
     pub(in crate::broker) lost_high_watermark: bool,
     /// The current leader epoch, or [`LeaderEpoch::NONE`] until the controller has sent one.
     pub leader_epoch: LeaderEpoch,
@@ -46,7 +46,7 @@ pub struct Partition {
     /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
     /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
-    /// Which release-dependent behaviour (rule) decided the offset at which this log was last truncated. `None` if the
+    /// The release-specific behaviour (rule) that chose the offset of this log's most recent truncation. `None` if the
     /// log has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// Whether the replica is leader, follower or idle.
@@ -159,7 +159,8 @@ impl Partition {
         rules.high_watermark.effective_minimum(self.log.config().min_insync_replicas, self.replicas.len())
     }
 
-    /// Returns the number of replicas that count towards `min.insync.replicas` when the ISR has `isr` members.
+    /// Returns the number of replicas that count towards `min.insync.replicas`. That is the ISR size `isr`, unless the
+    /// simulator has injected a bug that counts all replicas.
     pub fn in_sync(&self, isr: usize, rules: &Rules) -> usize {
         if rules.planted.counts_all_replicas() { self.replicas.len() } else { isr }
     }

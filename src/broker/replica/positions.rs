@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The result of updating a follower's position on the leader after a fetch.
 pub(super) enum PositionUpdate {
-    /// Updating the follower's position has no effect on the fetch itself.
+    /// The follower's position was updated without advancing a high watermark or locking a partition.
     Nothing,
     /// The high watermark of at least one partition advanced.
     Advanced,
@@ -83,8 +83,9 @@ impl ReplicaManager {
         update
     }
 
-    /// Stores the time of a follower's fetch in the fetch session. The leader also tracks the follower's last fetch
-    /// time per partition. For a partition without new data, that per-partition time is updated only when it is read.
+    /// Stores the time of a follower's fetch in the fetch session. The leader also keeps the follower's last fetch time
+    /// for each partition. If a partition has no new data, its copy of the time is not updated now, but only when the
+    /// leader needs the value.
     pub(super) fn record_fetch_time(
         &mut self,
         fetch: &DelayedFetch,
@@ -134,8 +135,8 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// Writes the new high watermarks into the response to the follower's fetch that advanced them. Only some releases
-    /// return the new values in that same response (rule `raising-fetch`).
+    /// Updates the high watermarks in a Fetch response after that same fetch has advanced them. Only some releases
+    /// return the new values to the follower this early (rule `raising-fetch`).
     pub(super) fn set_raised_high_watermarks(&self, response: &mut FetchResponse, env: &mut Env<'_>) {
         env.note(|| Note::Ruled(Decided::by(self.era.rules.raising_fetch)));
         for fetched in response.partitions.iter_mut().filter(|fetched| fetched.error.is_none()) {

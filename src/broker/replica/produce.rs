@@ -49,7 +49,8 @@ pub(in crate::broker) struct DelayedProduce {
 enum Recipient {
     /// A producer, which gets a Produce response.
     Producer(ReplyTo),
-    /// A component of this broker, with the id (`ticket`) of the append that the component requested.
+    /// A component of this broker, such as a coordinator. The number (`ticket`) identifies the append that the
+    /// component requested.
     Owner(Owner, u64),
 }
 
@@ -91,7 +92,8 @@ struct PartitionStatus {
 
 /// The position of a produced batch in the log.
 enum AppendResult {
-    /// The records were appended at this offset. The record set is as the log stores it.
+    /// The records were appended at this offset. The second field holds the records in the form in which the log stores
+    /// them.
     Appended(Offset, RecordSet),
     /// The batch is a duplicate of the one at these offsets, and was not appended.
     Duplicate { first: Offset, last: Offset, timestamp: Timestamp },
@@ -235,7 +237,8 @@ impl ReplicaManager {
         Ok(())
     }
 
-    /// Returns whether the topic is compacted and a record has no key, which compaction requires.
+    /// Returns whether the topic is compacted and one of the records has no key. Compaction requires every record to
+    /// have a key.
     fn lacks_required_key(partition: &Partition, records: &RecordSet) -> bool {
         let lacks_key = |batch: &RecordBatch| batch.records().flatten().any(|record| record.key.is_none());
         partition.log.config().cleanup.compact && records.entries().iter().any(lacks_key)

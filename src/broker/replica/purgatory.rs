@@ -21,8 +21,8 @@ pub trait Delayed {
     /// Returns the partitions that the request watches.
     fn watched(&self) -> impl Iterator<Item = TopicPartition>;
 
-    /// Returns the partitions that this delayed request watches, as a shared list, if the sender's next request will
-    /// watch the same list. The purgatory then keeps the watch entry for that next request.
+    /// Returns the shared list of partitions that this delayed request watches, but only if the next request from the
+    /// same sender will watch the same list. The purgatory then keeps its watch entry for that next request.
     fn standing(&self) -> Option<&Arc<[TopicPartition]>> {
         None
     }
@@ -49,7 +49,7 @@ pub struct Purgatory<T> {
 /// The index of a watch entry (`Watcher`) in the purgatory.
 type WatcherId = u32;
 
-/// An entry that watches a list of partitions for one request at a time.
+/// A watch entry of the purgatory. It watches a list of partitions on behalf of one delayed request at a time.
 #[derive(Clone, Default, Debug)]
 struct Watcher {
     /// The delayed request that uses this watch entry: its number in the order of arrival, and its id. `None` while the
@@ -58,8 +58,8 @@ struct Watcher {
     standing: Option<Arc<[TopicPartition]>>,
 }
 
-/// The maximum number of unused watch entries that the purgatory keeps for later requests of fetch sessions. A small
-/// number is enough, because an active fetcher sends its next request soon.
+/// The maximum number of unused watch entries (`Watcher`) that the purgatory keeps, so that the next request of the
+/// same fetch session can reuse one. A small number is enough, because an active fetcher sends its next request soon.
 const MAX_VACANT: usize = 32;
 
 impl<T> Default for Purgatory<T> {
@@ -95,7 +95,8 @@ impl<T: Delayed> Purgatory<T> {
         id
     }
 
-    /// Returns the watch entry that was kept for this request's list of partitions, or a new entry.
+    /// Returns a watch entry for a delayed request. Reuses an unused entry that watches the same list of partitions, if
+    /// the purgatory has kept one, and otherwise creates a new entry.
     fn watcher_for(&mut self, operation: &T) -> WatcherId {
         let standing = operation.standing();
         let is_kept = |watcher_id: &WatcherId| {

@@ -37,7 +37,7 @@ pub struct ReplicaView<'a> {
     pub zk_version: ZkVersion,
     /// The effective `min.insync.replicas` of the topic.
     pub min_insync_replicas: usize,
-    /// Which release-dependent behaviour (rule) decided the offset at which this log was last truncated. `None` if the
+    /// The release-specific behaviour (rule) that chose the offset of this log's most recent truncation. `None` if the
     /// log has not been truncated since the broker started.
     pub last_cut: Option<Decided>,
     /// The replica's log, with its offsets, batches and leader epochs.

@@ -31,8 +31,8 @@ pub(super) fn write(epoch: BrokerEpoch, disk: &mut dyn Disk) -> Result<(), DiskE
     Ok(())
 }
 
-/// Returns the broker epoch of the previous incarnation, if it shut down cleanly. Loading the logs deletes the file, so
-/// call this first.
+/// Reads the clean shutdown file, and returns the broker epoch of the previous incarnation if that incarnation shut
+/// down cleanly. Call this function before the logs are loaded, because loading them deletes the file.
 pub(super) fn read(disk: &mut dyn Disk) -> Option<BrokerEpoch> {
     if !disk.exists(&path()) {
         return None;

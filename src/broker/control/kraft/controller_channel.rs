@@ -40,7 +40,7 @@ struct PendingRequest<T> {
     timeout: Option<Micros>,
 }
 
-/// Marks a request that expired without a response.
+/// The result of a request that expired before the controller responded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Expired;
 

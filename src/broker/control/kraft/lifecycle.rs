@@ -162,8 +162,8 @@ impl Lifecycle {
         self.stops_by <= now
     }
 
-    /// Returns the next time at which a broker heartbeat or a timeout is due. Heartbeats are ignored unless `can_send`
-    /// is true.
+    /// Returns the next time at which a broker heartbeat or a timeout is due. If `can_send` is false, only the timeouts
+    /// are considered.
     pub fn deadline(&self, can_send: bool) -> Time {
         let next_heartbeat_at = if can_send { self.next_heartbeat_at } else { Time::NEVER };
         next_heartbeat_at.min(self.must_register_by).min(self.stops_by)

@@ -161,7 +161,8 @@ impl KRaftControl {
         let strays = if is_first { self.strays(data) } else { Vec::new() };
         let leaves = |state: &&LeaderAndIsrPartition| !state.replicas.contains(&own);
         let unassigned = states.iter().filter(leaves).map(|state| state.partition);
-        // The topic may have been re-created, and the local replica may belong to the new topic.
+        // A deleted topic may have been re-created with the same name. Do not remove a local replica that already
+        // belongs to the new topic.
         let is_old = |partition: &TopicPartition| {
             let known = data.replicas.partition(*partition).and_then(|replica| replica.log.topic_id());
             known.is_none() || known.as_ref() != self.image.topic_ids.get(&partition.topic)

@@ -246,7 +246,7 @@ impl ZooKeeperControl {
     }
 
     /// Shifts the schedules of the control plane's periodic tasks, so that the tasks do not all run at the same moment.
-    /// A broker that has been running for a long time has such schedules.
+    /// This simulates a broker that has been running for a long time, whose tasks are not aligned.
     pub(in crate::broker) fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
         self.isr_writer.started = data.replicas.started;

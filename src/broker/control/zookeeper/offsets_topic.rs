@@ -35,8 +35,9 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Handles a ZooKeeper result for the topic creation. If the creation fails or another broker was first, the next
-    /// FindCoordinator request starts again or finds the topic.
+    /// Handles a ZooKeeper result for the creation of an internal topic. If the creation fails, the next
+    /// FindCoordinator request starts it again. If another broker created the topic first, that request finds the
+    /// topic.
     pub(super) fn on_offsets_topic_outcome(
         &mut self,
         outcome: Outcome,

@@ -24,8 +24,8 @@ pub(super) struct PendingClaim {
     pub ticket: Ticket,
     /// The block of producer ids that the ZooKeeper write claims. `None` for a read.
     claims: Option<Range<i64>>,
-    /// The broker that sent AllocateProducerIds, possibly this one. `None` if this broker claims producer ids in
-    /// ZooKeeper for itself.
+    /// The broker that requested the block with AllocateProducerIds, which may be this broker. `None` if there was no
+    /// such request, because this broker claims its own producer ids directly in ZooKeeper.
     by: Option<(BrokerId, ReplyTo)>,
 }
 

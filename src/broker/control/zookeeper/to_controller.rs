@@ -2,14 +2,15 @@
 //! `KafkaServer.controlledShutdown`).
 //!
 //! 1. The channel keeps the first controller that the metadata cache names (`activeController`), even if the cache
-//!    changes later. It sends AlterPartition there, and from 3.0 on AllocateProducerIds. It forgets that controller
-//!    after a connection failure, a disconnect, a request timeout or NOT_CONTROLLER. It then resends the request to the
-//!    controller in the cache, without a retry limit. A deposed controller that is unaware of it, or that does not
-//!    respond, therefore still receives requests.
+//!    changes later. It sends AlterPartition to that controller, and from 3.0 on also AllocateProducerIds. It forgets
+//!    that controller after a connection failure, a disconnect, a request timeout or NOT_CONTROLLER. It then resends
+//!    the request to the controller in the cache, without a retry limit. A former controller therefore still receives
+//!    requests if it does not know that it was replaced, or if it does not respond.
 //! 2. ControlledShutdown is sent once, to the broker that the caller has looked up.
 //!
-//! Here both share one connection per broker; Kafka opens one for each. Left out: forwarding of client requests
-//! (KIP-590).
+//! In the simulation, the requests of 1 and 2 share one connection per broker. Kafka uses separate connections.
+//!
+//! Left out: forwarding of client requests (KIP-590).
 
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::follower::fetcher_manager::Calls;
@@ -142,7 +143,7 @@ impl ToController {
         self.send_due(metadata, env);
     }
 
-    /// Sends a ControlledShutdown request to this broker, without retries.
+    /// Sends a ControlledShutdown request to the controller at address `to`, without retries.
     pub fn shut_down(&mut self, request: ControlledShutdownRequest, to: NodeId, env: &mut Env<'_>) {
         self.shutdown = Some(PendingRequest { request, state: RequestState::Connecting(to) });
         self.connect(to, env);
@@ -173,8 +174,8 @@ impl ToController {
             ChannelEvent::Disconnected => {
                 self.links.remove(index);
                 self.send_due(metadata, env);
-                // A pending ControlledShutdown request may have had to wait for this connection event. If so, the
-                // broker can now reconnect to the controller.
+                // A pending ControlledShutdown request cannot reconnect to the controller until the old connection has
+                // reported its disconnect. That has now happened, so reconnect if such a request is waiting.
                 let pending = self.shutdown.as_ref().map(|pending| pending.state);
                 if pending == Some(RequestState::Connecting(to)) {
                     self.connect(to, env);

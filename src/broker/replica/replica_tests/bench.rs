@@ -345,7 +345,7 @@ impl Bench {
         }
     }
 
-    /// The ISR that the leader writes next.
+    /// Takes the leader's next write to ZooKeeper, and returns the ISR and the expected znode version in that write.
     pub fn written_isr(&mut self) -> Option<(Vec<BrokerId>, Option<ZkVersion>)> {
         match self.written()? {
             Op::SetData { data: ZnodeData::PartitionState(state), version, .. } => Some((state.isr, version)),
@@ -353,7 +353,8 @@ impl Bench {
         }
     }
 
-    /// Delivers ZooKeeper's response to the oldest operation that [`Bench::written`] has returned.
+    /// Delivers ZooKeeper's response to the oldest unanswered operation. The test must first have taken that operation
+    /// with [`Bench::written`].
     pub fn zookeeper_answers(&mut self, result: Result<OpResult, ZkError>) {
         let call = self.unanswered.pop_front().expect("an operation was seen");
         let answer = ZooKeeperResponse { zxid: 2, answer: ZooKeeperAnswer::Op(result) };

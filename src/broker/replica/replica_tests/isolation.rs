@@ -56,7 +56,8 @@ fn list(broker: &mut Bench, isolation: IsolationLevel, query: OffsetQuery) -> Of
     }
 }
 
-/// Returns a leader with a plain record and then a record of an open transaction, both below the high watermark.
+/// Returns a leader whose log has two records: a non-transactional record, and then a record of an open transaction.
+/// Both are below the high watermark.
 fn with_an_open_transaction(release: &str) -> Bench {
     let mut broker = Bench::new(release);
     broker.lead(t(0), 1, &[1, 2]);
@@ -104,7 +105,8 @@ fn the_latest_offset_for_read_committed_is_the_last_stable_offset() {
             OffsetQuery::AtOrAfter(partition.log.batches()[1].max_timestamp)
         };
         let found = list(&mut broker, committed, late);
-        // Both records have the same timestamp, so the first is found unless it was deleted.
+        // Both records have the same timestamp, so a lookup by timestamp finds the first record unless that record was
+        // deleted.
         assert_eq!(found, Offset(0), "{release}");
         let log = &mut broker.manager.partition_mut(t(0)).expect("it leads").log;
         log.advance_start_offset(Offset(1), &mut *broker.test.env().disk).expect("in the log");

@@ -13,7 +13,8 @@ fn set(version: i32) -> Result<OpResult, ZkError> {
     Ok(OpResult::Set(stat(version)))
 }
 
-/// Returns broker 1 as leader of `t-0` in epoch 1 (version 10) with ISR {1, 2}, and a produce that waits for broker 2.
+/// Returns broker 1 as leader of `t-0` (leader epoch 1, partition state version 10, ISR {1, 2}). Also returns the id of
+/// a produce request that is waiting for broker 2 to replicate its record.
 fn waiting(release: &str) -> (Bench, u32) {
     let mut broker = Bench::new(release);
     broker.lead(t(0), 1, &[1, 2]);

@@ -50,7 +50,7 @@ fn in_session(release: &str) -> (Bench, i32) {
 fn an_incremental_response_contains_only_changed_partitions() {
     let (mut broker, session) = in_session("3.9");
     assert_ne!(session, FetchMetadata::NO_SESSION);
-    // The next fetch commits both records, and returns a new record of t-1.
+    // The follower's next fetch advances the high watermarks of both partitions, and returns a new record of t-1.
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 1, &[(t(0), 1), (t(1), 1)]));
     assert_eq!(summary(&answer.expect("there is a record")), [(1, 1)]);
@@ -79,8 +79,8 @@ fn an_idle_follower_stays_in_the_isr_and_receives_every_change() {
         Some(Response::Fetch(answer)) => summary(&answer),
         other => panic!("{other:?}"),
     };
-    // The first response has the new high watermarks. All later responses are empty, for longer than
-    // `replica.lag.time.max.ms`.
+    // The first Fetch response has the new high watermarks. The follower then keeps fetching for longer than
+    // `replica.lag.time.max.ms`, and all those responses are empty.
     for round in 0..40 {
         let both = [(t(0), 1), (t(1), 1)];
         let waiting = ask(&mut broker, if round == 0 { &both } else { &[] });
@@ -122,7 +122,7 @@ fn an_epoch_is_checked_once_up_to_2_4() {
     for (release, error) in [("2.4", None), ("2.5", Some(KafkaError::FencedLeaderEpoch))] {
         let (mut broker, session) = in_session(release);
         broker.lead(t(0), 3, &[1, 2]);
-        // Both requests contain the stale leader epoch.
+        // The incremental fetch and the full fetch below both contain a stale leader epoch.
         let answer = answered(&mut broker, request(session, 1, &[(t(0), 0)])).expect("an immediate response");
         assert_eq!(answer.partitions[0].error, error, "{release}");
         let full = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("an immediate response");
@@ -134,7 +134,8 @@ fn an_epoch_is_checked_once_up_to_2_4() {
 fn a_partition_that_returned_no_records_also_moves_to_the_end_up_to_2_8() {
     for (release, next) in [("2.8", 0), ("3.0", 1)] {
         let (mut broker, session) = in_session(release);
-        // The response has room for one record, which comes from t-0. For t-1 it has only a new high watermark.
+        // The response has room for only one record, which comes from partition t-0. For t-1, the response contains
+        // only a new high watermark.
         let one = batch("m").size() as u32;
         for tp in [t(0), t(0), t(1)] {
             broker.produce(tp, Acks::Leader, "m");

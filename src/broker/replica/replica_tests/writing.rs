@@ -9,8 +9,8 @@ use crate::node::{Effect, ExitReason};
 
 #[test]
 fn acks_all_waits_for_every_member_and_a_follower_learns_one_fetch_late() {
-    // Each test case has the release, and the high watermark in the response to the second fetch. The high watermark is
-    // given only if that fetch returns immediately, as it does in 2.4 and 2.5.
+    // Each test case has a release and an optional high watermark. The high watermark is the one in the response to the
+    // follower's second fetch. It is `None` unless that fetch returns immediately, as it does in 2.4 and 2.5.
     for (release, hurried) in
         [("0.10.2.2", None), ("2.3.1", None), ("2.4.1", Some(1)), ("2.6.3", None), ("3.1.2", None)]
     {
