@@ -53,8 +53,8 @@ pub(super) fn reader_name(isolation: &str) -> String {
     format!("reader {isolation}")
 }
 
-/// Returns the node name of the admin client that bootstraps from this broker. The replay has an admin client for each
-/// broker, because the admin tools on the real cluster always bootstrapped from a running broker.
+/// Returns the node name of the admin client that bootstraps from this broker. With KRaft, the replay has an admin
+/// client for each broker, because the admin tools on the real cluster used a running broker.
 pub(super) fn operator_name(broker: i32) -> String {
     format!("operator at broker-{broker}")
 }

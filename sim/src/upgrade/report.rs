@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 type Stories = BTreeMap<&'static str, Seen>;
 
 /// Formats the report as text. Broker changes come before client changes, and the most severe changes come first.
-/// Changes that rarely matter are counted but not listed, unless `all` is set.
+/// Changes with `Weight::Rare` are counted but not listed, unless `all` is set.
 pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     let Upgrade { from, to, gone, new, decisions, settings } = upgrade;
     let mut page = Page { from: *from, to: *to, text: String::new(), all };
