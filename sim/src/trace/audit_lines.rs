@@ -22,7 +22,8 @@ fn label(record: &Audited) -> String {
 pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
     let named = |record: &Audited| record.is_named;
     let mut rows: Vec<[String; 4]> = Vec::new();
-    // Unnamed records of one partition that have the same copies and final state share a row.
+    // Records that the scenario does not name share one table row if they have the same partition, the same copies and
+    // the same final state.
     let mut nameless: Vec<(usize, Vec<Audited>)> = Vec::new();
     let told = audit.records.each();
     for record in told.filter(|record| named(record) || matches!(record.fate, Fate::Lost { .. })) {

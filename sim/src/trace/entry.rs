@@ -133,8 +133,8 @@ impl Line {
         format!("{}{}{}{}", Of(self.of), self.before, items.join(", "), self.after(items.len()))
     }
 
-    /// Returns the text of the line for the default level of detail, with a summary of its unprinted repetitions
-    /// (`others`).
+    /// Returns the text of this printed line for the default level of detail. The text includes a summary (`others`) of
+    /// the line's repetitions, which are counted instead of printed.
     pub(super) fn text_with_repeats(&self, others: RepeatSummary) -> String {
         let RepeatSummary { count, until, partitions, items, records, elsewhere, .. } = others;
         let of = match &partitions.first[..] {

@@ -18,7 +18,8 @@ pub(super) const DOWN: char = '#';
 pub(super) const PAUSED: char = 'z';
 /// The status character printed for a broker that leads more than nine partitions.
 pub(super) const MANY: char = '+';
-/// The status character printed for a broker that is neither leader nor follower of the cluster's only partition.
+/// In a cluster with a single partition, the status character printed for a broker that is neither the leader nor a
+/// follower of that partition.
 const NEITHER: char = '·';
 
 /// A cached value, with the event ids that show whether it is stale.

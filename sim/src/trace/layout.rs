@@ -12,7 +12,7 @@ static NARROWER: OnceLock<usize> = OnceLock::new();
 
 /// Limits the page width to the terminal's `columns` for the rest of this process.
 pub fn fit_into(columns: usize) {
-    // Only the first call has an effect.
+    // The page width is set once per process, so later calls of this function have no effect.
     let _ = NARROWER.set(columns.clamp(NARROWEST_PAGE, PAGE));
 }
 

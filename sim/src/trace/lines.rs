@@ -1,5 +1,6 @@
-//! Turns the diagnostic notes of nodes into lines of a run's printed story, one line per note. Each line has its most
-//! important word in capitals, and names the release-dependent rule that decided the behaviour.
+//! Turns the diagnostic notes that nodes emit into lines of a run's printed story, one line per note. The most
+//! important word of each line is in capitals. If a release-dependent rule decided the node's behaviour, the line names
+//! that rule.
 
 use super::Zoom;
 use super::layout::few;
@@ -375,8 +376,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                 scene.broker(*replica)
             ),
         ),
-        // At the default level of detail, this rejected fetch gets no line here, because a line about the leader
-        // already shows it.
+        // The default level of detail omits the follower's line about a rejected fetch, because a line of the leader
+        // already reports the rejection.
         ReplicaNote::FetchRefused { leader, offset, error } => plain(
             Zoom::Messages,
             format!(
@@ -446,8 +447,8 @@ fn high_watermark(
     Some(wording)
 }
 
-/// Describes how the last stable offset moves when the high watermark goes from `from` to `to`. Empty if the last
-/// stable offset equals the high watermark both times.
+/// Describes how the last stable offset moves when the high watermark goes from `from` to `to`. Returns an empty string
+/// if the last stable offset equals the high watermark both before and after the move.
 fn last_stable(log: &PartitionLog, from: Offset, to: Offset) -> String {
     match (log.last_stable_offset(from), log.last_stable_offset(to)) {
         (before, after) if (before, after) == (from, to) => String::new(),
@@ -520,12 +521,13 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{} RESIGNS, controller epoch {epoch}", scene.nodes.name(scene.node)))
         }
         ControllerNote::Event { name, routine } => {
-            // Every broker runs a controller, but only one controller is active. Of the events of inactive controllers,
-            // the default level of detail prints only the controller election.
+            // Every broker runs a controller, but only one controller is active. For an inactive controller, the
+            // default level of detail prints only the controller election and omits all other controller events.
             let active =
                 scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
-            // Two controller events are not printed here. `BrokerChange` has a separate line that lists the changed
-            // brokers. A change of the replica assignment is printed when the change is made.
+            // The default level of detail omits this line for two controller events, because other lines describe them.
+            // For `BrokerChange`, a separate line lists the changed brokers. For `PartitionModifications`, a line is
+            // printed when the replica assignment is changed.
             let shown_elsewhere = ["BrokerChange", "PartitionModifications"];
             let is_news = active && !routine && !shown_elsewhere.iter().any(|known| name.starts_with(known));
             plain(if is_news { Zoom::Story } else { Zoom::Messages }, format!("processes event {name}"))

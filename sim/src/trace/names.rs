@@ -31,16 +31,16 @@ pub struct Names {
     batches: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The records that each group has processed, as pairs of group id and record name.
     done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
-    /// The names of the records that were processed as duplicates in the latest processing step: their consumer group
-    /// had processed them before.
+    /// The names of the duplicates among the records that an application processed most recently. A record is a
+    /// duplicate if the same consumer group had already processed it.
     done_again: Vec<Arc<str>>,
 }
 
 /// The maximum number of batches that are printed in a list. Longer lists are abbreviated.
 const MOST_NAMED: usize = 6;
 
-/// Returns a record's value, for use as the record's name in output. Returns `None` unless the value is short text from
-/// the scenario; filler that a workload generated is not a name.
+/// Returns a record's value, for use as the record's name in output. Only a short text from the scenario is used as a
+/// name. Returns `None` for any other value, such as one that a `workload` step generated.
 fn name(value: Option<&[u8]>) -> Option<Arc<str>> {
     record_name::own(value?).map(Arc::from)
 }

@@ -43,7 +43,7 @@ impl News {
         is_news
     }
 
-    /// Clears the leaders recorded for a broker, because it has just started.
+    /// Forgets which partition leaders controllers have sent to a broker. Called when that broker has just started.
     pub fn forgets(&mut self, broker: BrokerId) {
         self.leaders.retain(|(_, told), _| *told != broker);
     }

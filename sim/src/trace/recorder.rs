@@ -40,8 +40,9 @@ pub struct Recorder {
     telling: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// The line for ZooKeeper's latest diagnostic note. It is set only if the current level of detail hides the line
-    /// and nothing was recorded after it. If a property violation comes next, the line is printed after all.
+    /// The line for ZooKeeper's latest diagnostic note. This field is set only if the current level of detail hides the
+    /// line, and nothing has been recorded after the line. If the next entry is a property violation, the hidden line
+    /// is printed, because it may show the cause.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -289,9 +290,10 @@ impl Recorder {
         }
     }
 
-    /// When a property is violated, prints the latest trace event if that event is a ZooKeeper change at the same time.
-    /// It is printed even at the default level of detail. The reason is that a znode change can cause a violation
-    /// before the node that wrote the znode gets the response and reports the change.
+    /// Called when a property is violated. If the latest trace event is a ZooKeeper change that happened at the same
+    /// time, prints that change even at the default level of detail. The change may be the cause of the violation. No
+    /// other line shows the change yet, because the node that wrote the znode reports it only after ZooKeeper has
+    /// responded.
     fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -310,7 +312,7 @@ impl Recorder {
         }
     }
 
-    /// Adds the pending replica tables at the end of the run.
+    /// Called at the end of the run. Adds the replica tables that are still queued to the run's printed story.
     pub fn finish(&mut self) {
         self.draw();
     }
@@ -379,13 +381,13 @@ impl Recorder {
         is_news: bool,
         Known { nodes, ledger }: Known<'_>,
     ) -> Option<TopicPartition> {
-        // Some trace events are reported before the node handles the current simulator event. The printed lines of
-        // those trace events show the cluster's state as it was after the previous simulator event.
+        // A node reports some trace events before it handles the current simulator event. For those trace events, print
+        // the state that the cluster had after the previous simulator event.
         let before = EventId(moment.event.0.saturating_sub(1));
         let as_of = if fact.is_before_step() { before } else { moment.event };
         let many = self.lanes.many(as_of, nodes);
-        // A diagnostic note of ZooKeeper is always formatted, because it may show the cause of the next property
-        // violation.
+        // Format a diagnostic note of ZooKeeper at every level of detail. If a property violation comes next, the note
+        // may show its cause.
         let is_cause = matches!(fact, Fact::Note(Note::ZooKeeper(_)));
         let closest = if is_cause { Zoom::Effects } else { self.closest };
         let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
@@ -410,8 +412,8 @@ impl Recorder {
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {
         let entries = Arc::make_mut(&mut self.entries);
-        // Merge similar trace events into one line. They are merged only if every line between them belongs to a higher
-        // level of detail.
+        // Merge this line into a similar earlier line. This is done only if every line in between is printed only at a
+        // higher level of detail than this line.
         let closer = |entry: &&mut Entry| !matches!(entry, Entry::Line(other) if other.zoom > line.zoom);
         if !line.items.is_empty()
             && !line.once
@@ -450,7 +452,7 @@ impl Recorder {
         self.tables.ask(at, partition, rows);
     }
 
-    /// Adds the pending replica tables to the run's printed story.
+    /// Moves the queued replica tables into the run's printed story.
     fn draw(&mut self) {
         for (partition, rows) in self.tables.take() {
             self.push(Entry::Table { partition, rows });

@@ -4,8 +4,9 @@
 //! 1. Trace events of the same kind count as repetitions, even if they are about different partitions, records or
 //!    offsets.
 //! 2. An ongoing condition (a producer whose requests are rejected, a consumer whose commits fail) is printed once,
-//!    with its end time, its count and the affected items. The condition is printed again if it recurs after more than
-//!    10 s and more than twice its longest earlier pause, or after more than 1 s in a later scenario step.
+//!    with its end time, its count and the affected items. The condition is printed again if it recurs after a pause.
+//!    The pause must be longer than 10 s, and more than twice as long as any earlier pause of that condition. If a new
+//!    scenario step has started, a pause of more than 1 s is enough.
 //! 3. For every other kind of event, only the first [`MOST`] lines of a scenario step are printed. For example, a
 //!    reader does not need a thousand lines when a thousand partitions get a leader.
 //!
@@ -32,8 +33,8 @@ const REPEAT_WINDOW_IN_STEP: Micros = Micros(10_000_000);
 
 /// The maximum number of partitions or items that the summary of a repeated line names.
 const NAMED: usize = 6;
-/// The maximum number of unprinted repeated lines that are stored. They are stored so that `trial why` can search them
-/// for the causes of a failure.
+/// Repeated lines are not printed, but they are stored so that `trial why` can search them for the causes of a failure.
+/// This is the maximum number of such lines that are stored.
 const KEPT: usize = 10_000;
 
 /// The kind of a trace event. Events of the same kind count as repetitions of each other when a run is printed.
@@ -65,8 +66,8 @@ impl Kind {
     }
 }
 
-/// Returns a label that separates the repetitions of one kind of diagnostic note into groups, each with its own count.
-/// For example, unclean elections are counted separately from clean elections.
+/// Returns a label that divides the diagnostic notes of one kind into groups. Repetitions are counted separately for
+/// each group. For example, unclean leader elections are counted separately from clean ones.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -98,10 +99,10 @@ struct Ongoing {
 #[derive(Clone, Debug)]
 struct Printed {
     step: u32,
-    /// The number of lines printed in full.
+    /// The number of lines of this kind that were printed in full during the scenario step `step`.
     cases: u32,
-    /// The index in [`Repeats::others`] of the counter for further lines of the same kind, which are counted instead of
-    /// printed.
+    /// After the limit of printed lines of this kind is reached, further lines are only counted. This is the index of
+    /// their counter in [`Repeats::others`].
     others: usize,
 }
 
@@ -112,7 +113,8 @@ pub(super) struct RepeatSummary {
     pub count: u64,
     /// The time at which the line was last repeated.
     pub until: Time,
-    /// The name of the node in the printed line. `elsewhere` is true if other nodes also repeated the line.
+    /// The name of the node that the printed line is about. `elsewhere` is true if some unprinted repetitions of the
+    /// line came from other nodes.
     by: Arc<str>,
     pub(super) elsewhere: bool,
     /// The number of unnamed records that a line and its repetitions refer to. A record is unnamed if it has no short
@@ -129,7 +131,7 @@ pub(super) struct RepeatSummary {
 pub(super) struct Few<T> {
     /// The first values, at most [`NAMED`].
     pub first: Vec<T>,
-    /// Whether further values were left out.
+    /// Whether there were more values than those stored in `first`.
     pub more: bool,
 }
 
@@ -190,8 +192,8 @@ impl Repeats {
             going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.print_in_full(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
-        // Add a repetition's partition and items to the earlier printed line only if the repetition has the same node
-        // and text as that line.
+        // The summary on a printed line lists the partitions and items of the line's unprinted repetitions. Add those
+        // of this repetition only if it has the same node and text as the printed line.
         if line.once && (line.others.is_some() || going_on.is_some() && !others.elsewhere) {
             line.of.iter().for_each(|of| others.partitions.add(of));
             line.items.iter().for_each(|item| others.items.add(item));

@@ -162,8 +162,8 @@ fn known_epoch(epoch: LeaderEpoch) -> String {
     if epoch == LeaderEpoch::NONE { String::new() } else { format!("epoch {epoch}") }
 }
 
-/// Returns the last batches of a log, leaving out those below the log start offset. Returns at most one batch more than
-/// fits in a row of the replica table.
+/// Returns the last batches of a log, leaving out those below the log start offset. The maximum number of returned
+/// batches is the number that fits in a row of the printed replica table, plus one.
 fn last_batches(log: &PartitionLog) -> &[BatchInfo] {
     let batches = log.batches();
     let last = &batches[batches.len().saturating_sub(SHOWN + 1)..];

@@ -26,13 +26,14 @@ pub struct StoryInput<'a> {
     pub about: &'a [String],
     /// The release, as it is printed.
     pub era: String,
-    /// The release-dependent rules that the scenario is about, as pairs of name and value. The printed header also
-    /// lists the rules that decided some behaviour in the run.
+    /// The release-dependent rules that the header of the printed run always lists, as pairs of name and value. The
+    /// header also lists the rules that decided some behaviour in the run.
     pub rules: Vec<(String, String)>,
     /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// Extra lines of the printed header. The first lines describe the cluster. The others name each adjacent Kafka
-    /// release in which the scenario has a different result, and give the reason.
+    /// Extra lines for the header of the printed run. The first lines describe the cluster. Each remaining line names
+    /// an earlier or later Kafka release in which the scenario has a different result, and gives the reason for the
+    /// difference.
     pub otherwise: Vec<String>,
     /// The recorder that holds the entries of the run's printed story.
     pub recorder: &'a Recorder,
@@ -84,8 +85,8 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
     // The headings of the scenario steps that have started since the last printed line.
     let mut steps: Vec<&str> = Vec::new();
-    // The time of the last printed line. It keeps the printed times from going backwards: a property violation can be a
-    // few microseconds earlier than the lines printed before it.
+    // The time of the last printed line, which is used to keep the printed times from going backwards. The time of a
+    // property violation can be a few microseconds earlier than that of the lines printed before it.
     let mut last = Time::ZERO;
     for (place, entry) in entries.iter().enumerate() {
         match entry {
@@ -154,8 +155,8 @@ struct Shown {
     many: bool,
     /// The indexes of the printed replica tables among the recorded entries.
     tables: BTreeSet<usize>,
-    /// The number of tables that are omitted from each series of consecutive replica tables. The key is the index of
-    /// the last printed table of the series.
+    /// A long series of consecutive replica tables is cut short in the output. This maps the index of the last printed
+    /// table of each series to the number of tables that were omitted.
     more: BTreeMap<usize, usize>,
 }
 

@@ -9,19 +9,20 @@ use std::collections::BTreeMap;
 /// The rows of a replica table: the broker, role, leader epoch and log of each replica.
 pub type Rows = Vec<[String; 4]>;
 
-/// The pending replica tables, and the last table printed for each partition.
+/// The replica tables that are queued for printing, and the last table that was printed for each partition.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Tables {
-    /// The time at which the oldest pending table was requested.
+    /// The time at which the oldest replica table in the print queue was requested.
     since: Time,
-    /// The pending tables, in the order in which they were requested.
+    /// The replica tables that are queued for printing, in the order in which they were requested.
     waiting: Vec<(TopicPartition, Rows)>,
     places: BTreeMap<TopicPartition, usize>,
     drawn: BTreeMap<TopicPartition, Rows>,
 }
 
 impl Tables {
-    /// Queues a table for a partition, replacing the rows of a table that is already pending for it.
+    /// Queues the table of a partition's replicas for printing. If a table of this partition is already queued,
+    /// replaces that table's rows.
     pub fn ask(&mut self, at: Time, partition: TopicPartition, rows: Rows) {
         if self.waiting.is_empty() {
             self.since = at;
@@ -35,12 +36,12 @@ impl Tables {
         }
     }
 
-    /// Returns whether a table is pending for `partition`.
+    /// Returns whether a table of the replicas of `partition` is queued for printing.
     pub fn awaits(&self, partition: TopicPartition) -> bool {
         self.places.contains_key(&partition)
     }
 
-    /// Returns the partitions that have a pending table.
+    /// Returns the partitions whose replica table is queued for printing.
     pub fn waiting(&self) -> Vec<TopicPartition> {
         self.waiting.iter().map(|(partition, _)| *partition).collect()
     }

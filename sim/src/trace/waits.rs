@@ -69,7 +69,8 @@ impl Waits {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
                 // When a client waits for a coordinator or for metadata, print a line each time the reason for the wait
-                // changes. No other line shows that a group has no coordinator, or that a topic has been created.
+                // changes. These lines are the only ones that tell the user when a group has no coordinator or when a
+                // topic has been created.
                 if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
@@ -101,7 +102,7 @@ struct WaitContext<'a> {
 }
 
 impl WaitContext<'_> {
-    /// Describes what the client is waiting for and why it does not arrive, or returns `None` if the reason is unknown.
+    /// Describes what the client is waiting for, and the reason for the delay. Returns `None` if the reason is unknown.
     fn explain(&self, awaited: Awaited) -> Option<Wait> {
         let wait = |what: String, partition, why| Some(Wait { what, partition, why });
         match awaited {
@@ -168,8 +169,8 @@ impl WaitContext<'_> {
                 .any(|parked| parked.held_by.is_some())
         };
         let why = match self.nodes.slot(peer).status {
-            // The remote machine must be powered off. If only the remote process had ended, its operating system would
-            // have closed the connection.
+            // The connection is still open although the remote node is down, so the remote machine must have lost
+            // power. If only the remote process had ended, its operating system would have closed the connection.
             Status::Down => "the remote machine is off, and the connection stays open",
             Status::Paused => "the remote process is paused",
             Status::Up if self.is_cut(peer) => NETWORK_CUT,

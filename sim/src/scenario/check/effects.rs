@@ -23,7 +23,7 @@ use crate::scenario::words::{Partition, Setting};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
 
-/// The help line that explains how to allow a step without effect.
+/// The hint in an error message that tells the user how to allow a scenario step to have no effect.
 pub const ALLOW: &str =
     "if the step is meant to have no effect, add `\"allow_no_effect\": true` next to the verb";
 
@@ -61,7 +61,8 @@ fn gets_its_violation(scenario: &Scenario) -> bool {
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
 
-/// The context for checking whether a step can have an effect: all steps, including those of triggers, and all names.
+/// The data needed to check whether a scenario step can have an effect. It has all steps, including those nested in
+/// `when` steps, and all names that the scenario defines.
 pub struct EffectContext<'a> {
     /// The scenario being checked.
     pub scenario: &'a Scenario,

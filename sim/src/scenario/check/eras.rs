@@ -1,5 +1,5 @@
-//! Parses the Kafka releases that a scenario file names, for its expected results and for single nodes. Also applies
-//! the file's overrides of release-dependent rules.
+//! Parses the names of Kafka releases in a scenario file. The file names a release for each expected result, and may
+//! name a release for an individual node. This module also applies the file's overrides of release-dependent rules.
 
 use crate::scenario::cluster::ControllerKind;
 use crate::scenario::file::Scenario;

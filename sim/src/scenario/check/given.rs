@@ -158,8 +158,8 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     let all = brokers.chain(clients).chain(topics);
     let rest = |known: &str| name.strip_prefix(known).and_then(|rest| rest.strip_prefix('.'));
     let named = all.filter_map(|(known, target)| Some((known.len(), target, rest(&known)?)));
-    // If the whole text is the name of a Kafka setting, do not split it into a target and a setting. A topic could have
-    // the same name as the first word of a setting.
+    // If the whole text is the name of a Kafka setting, do not split it into a target and a setting. Otherwise, a topic
+    // named `log` would turn `log.retention.ms` into the setting `retention.ms` of that topic.
     let is_setting = ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, name).is_some());
     match named.max_by_key(|(length, ..)| *length) {
         Some((_, target, setting)) if !is_setting => (target, setting),
@@ -226,8 +226,8 @@ fn problem(
             let nodes = names.brokers.iter().map(|broker| broker.name.as_str());
             let nodes = nodes.chain(names.clients.iter().map(|client| client.name.as_str()));
             let owners: Vec<&str> = nodes.chain(names.topics.keys().map(String::as_str)).collect();
-            // The name of the setting may be valid. The mistake may be only in the prefix, which names a broker, a
-            // client or a topic.
+            // The unknown name may be a valid setting with a wrong prefix. The prefix is the part that names a broker,
+            // a client or a topic.
             let owner = name.split_once('.').filter(|(_, rest)| is_known(rest)).map(|(owner, _)| owner);
             let kinds = ConfigKind::ALL.into_iter();
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());

@@ -139,8 +139,11 @@ impl ValidScenario {
     }
 
     /// Returns messages for the author of a scenario whose KRaft controllers are separate nodes. The messages list the
-    /// keys that have no effect in such a cluster, and the controller names that Trial chose. `always` is true if
-    /// neither the requested release nor any release in the file's `verdicts` uses ZooKeeper.
+    /// keys of the scenario file that have no effect in such a cluster. They also list the controller names that Trial
+    /// chose.
+    ///
+    /// `always` is true if the scenario always runs with KRaft: neither the requested Kafka release nor any release in
+    /// the file's `verdicts` uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();

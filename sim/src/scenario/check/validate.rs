@@ -53,7 +53,8 @@ pub struct ValidScenario {
     pub asked: Option<Era>,
     /// The `--set` overrides, as `name=value`. If there are any, the file's expected results do not apply to the run.
     pub set: Vec<String>,
-    /// Whether the caller overrides settings or release-dependent rules. If so, steps are allowed to have no effect.
+    /// Whether the caller overrides settings or release-dependent rules. If so, a scenario step that has no effect is
+    /// not an error.
     pub is_changed: bool,
     /// Valid Kafka settings in the file that have no effect in the simulation.
     pub unused: Vec<String>,
@@ -169,8 +170,8 @@ pub fn validate_with(
     let set = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let is_changed = !given.is_empty() || !overrides.is_empty();
     // A scenario file that runs with both ZooKeeper and KRaft has settings for both, so every Kafka release leaves some
-    // of the settings unused. Report such settings for one release only: the requested release, or else the file's
-    // default release.
+    // of the settings unused. Report the unused settings of one release only. That release is the requested one, or
+    // else the file's default release.
     if let Some(told) = asked.as_ref().or(known.first()) {
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
@@ -449,8 +450,8 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         return Ok(());
     }
     let with_defaults = names.with_defaults(spec);
-    // An invalid partition count or replication factor may be a default from `cluster.settings`, and not a value in the
-    // topic's own entry. The error then says so.
+    // An invalid partition count or replication factor may come from a default in `cluster.settings` instead of from
+    // the topic's own entry. In that case, the error message names the setting that supplied the value.
     let explained = |problem: Problem, is_own: bool, setting: &str| {
         match is_own {
         true => problem,

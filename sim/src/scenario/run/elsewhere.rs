@@ -11,8 +11,9 @@ use kafka::era::Era;
 pub(in crate::scenario) const ONLY_A_WARNING: &str =
     "the run still has the violation or data loss that the scenario expects";
 
-/// A run reports steps that had no effect, and required events that did not occur. This function removes those reports
-/// from `result` if runs in the scenario's other Kafka releases show that the scenario file is not at fault.
+/// The result of a run lists the scenario steps that had no effect, and the required events that did not occur. This
+/// function reruns the scenario in its other Kafka releases. If those runs show that the scenario file is not at fault,
+/// the listed problems no longer count as failures in `result`.
 pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     excuse_by_other_eras(ready, era, seed, result);
     warn_if_violated(ready, era, seed, result);
@@ -21,9 +22,9 @@ pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, resu
     }
 }
 
-/// Keeps a scenario step without effect from failing this run, if the step does have an effect in another Kafka release
-/// listed in `verdicts`. For example, a step may work around a behaviour that only some releases have. The report of
-/// the run still lists such steps.
+/// A scenario step that has no effect normally fails the run. This function removes that failure if the step does have
+/// an effect in another Kafka release listed in `verdicts`. For example, a step may work around a behaviour that only
+/// some releases have. The report of the run still lists such steps.
 fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     let others = ready.eras.iter().filter(|other| result.in_vain && other.release != era.release);
     for other in others.collect::<Vec<_>>() {
@@ -66,8 +67,8 @@ fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut Ru
     }
 }
 
-/// Looks at the Kafka releases for which the scenario file expects a violation or a loss. Returns whether, in at least
-/// one of them, the scenario runs to its end and has that expected result.
+/// Runs the scenario in each Kafka release for which its file expects a property violation or a record loss. Returns
+/// whether at least one of those runs reaches the end of the scenario and has the expected result.
 pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u64) -> bool {
     ready.eras.iter().any(|era| {
         let Some(verdict) = ready.verdict(era).filter(|verdict| !verdict.holds()) else { return false };
@@ -77,8 +78,9 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u
     })
 }
 
-/// Returns whether all the events that the scenario file requires (`sees`) occur when the scenario is run in one of its
-/// other Kafka releases. Always false if the file's `told` key names the release in which the events must occur.
+/// Reruns the scenario in the other Kafka releases that its file lists. Returns whether, in one of those runs, all the
+/// events that the file requires (`sees`) occur. Always returns false if the file's `told` key names the release in
+/// which the events must occur.
 fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);

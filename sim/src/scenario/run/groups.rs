@@ -170,7 +170,7 @@ impl Watch<'_> {
 }
 
 impl<'a> Look<'a> {
-    /// Returns the node of a group's coordinator, and the group's state there.
+    /// Returns the node that is the coordinator of a consumer group, and the group's state on that coordinator.
     pub fn group(self, name: &str) -> Option<(NodeId, &'a Group)> {
         let nodes = &self.0.nodes;
         nodes.brokers().find_map(|(node, broker)| {

@@ -1,11 +1,11 @@
 //! Detects steps that had no effect, so that a test cannot pass without doing what its file describes.
 //!
 //! 1. Before a step is executed, `Verb::idle` checks whether the step would change anything at that time.
-//! 2. Other requirements are checked later ([`Needs`]). Time must pass after the step, while the target process runs
-//!    and before another step undoes it. A `hold`, `delay` or `drop` must match a message, a faulty disk must be used,
-//!    and a trigger must fire.
-//! 3. A step without effect fails the run (as "not reached"), and is reported with its location. `may_miss` allows such
-//!    a step.
+//! 2. Other requirements are checked later ([`Needs`]). Virtual time must pass after the step, while the step's target
+//!    process is running and before another step undoes the step. A `hold`, `delay` or `drop` step must match a
+//!    message, a disk with an injected fault must be used, and a `when` step must fire.
+//! 3. A step without effect fails the run (as "not reached"), and is reported with its location. A step that is marked
+//!    with `may_miss` is allowed to have no effect.
 //!
 //! Generated scenarios, and runs that skip impossible steps, are not checked.
 
@@ -62,8 +62,8 @@ pub(in crate::scenario) enum Needs {
     Process(NodeId),
     /// The step has an effect only if a process runs on this machine.
     Machine(NodeId),
-    /// The step has an effect only if a disk operation on this machine runs into the injected fault. The number is how
-    /// many times that had already happened before the step.
+    /// The step injects a disk fault, and has an effect only if a disk operation on this machine runs into the fault.
+    /// The `u64` is the number of operations that had already run into a fault before the step.
     Disk(NodeId, u64),
     /// The `hold`, `delay` or `drop` step has an effect only if its filter matches a message.
     Message(MessageRuleId),
@@ -175,8 +175,8 @@ pub(in crate::scenario) fn may_miss(scenario: &Scenario) -> bool {
 }
 
 impl Runner<'_> {
-    /// Returns whether a scenario step that is about to be executed would change anything. Always true if the run does
-    /// not check the effects of steps.
+    /// Returns whether a scenario step that is about to be executed would change anything. Always returns true if this
+    /// run does not check whether steps have an effect.
     pub(super) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
         let Some(mut in_vain) = self.in_vain.take() else { return true };
         step.ends(self, &mut in_vain);
@@ -219,9 +219,9 @@ impl Runner<'_> {
         });
     }
 
-    /// Checks whether some earlier scenario steps have had an effect, and reports those that have not. A step is
-    /// checked if the predicate `ends` returns true for its requirement ([`Needs`]). The checked steps are no longer
-    /// tracked afterwards.
+    /// Reports earlier scenario steps that have had no effect, and stops tracking the steps that it checks. The
+    /// predicate `ends` selects the steps to check: it receives the condition ([`Needs`]) under which a step counts as
+    /// having an effect.
     pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
         self.check_pending(in_vain, |open| ends(&open.needs));
     }
@@ -271,8 +271,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Records a transactional call made by a step. The call must be valid in the producer's state, unless the scenario
-    /// tests for `IllegalStateException`.
+    /// Records a call that a scenario step makes on a transactional producer. A call that is invalid in the producer's
+    /// current state is later reported as a step without effect, unless the scenario tests for `IllegalStateException`.
     pub(in crate::scenario) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
         let Some(in_vain) = &mut self.in_vain else { return };
         let look = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);

@@ -29,8 +29,8 @@ fn result(text: &str) -> RunResult {
     run(&ready, &ready.eras[0], 0, true).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
-/// Returns the line number and reason of each step without effect. A `!` marks the steps that validation finds before
-/// the run.
+/// Returns a string for each scenario step that has no effect, with the step's line number and the reason. The string
+/// starts with `!` if validation detects the problem before the run.
 fn told(steps: &[&str]) -> Vec<String> {
     let text = file(steps, "");
     if let Err(problem) = ready(&text) {

@@ -1,9 +1,10 @@
 //! The internal topics for consumer offsets and transaction state. They exist before a scenario's first step, as in a
 //! cluster that has already served groups and transactions, and are created with the settings of the first broker.
 //!
-//! If the settings give a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
-//! exist (rule `offsets-topic`), and clients find no coordinator. If they give none, Kafka's default is lowered to the
-//! number of brokers, so that a small cluster works without further settings. In both cases a note informs the user.
+//! If the settings give a replication factor for an internal topic, Trial treats it as Kafka does. With too few
+//! brokers, the topic is not created (see the release-dependent rule `offsets-topic`), and clients find no coordinator.
+//! If the settings give no replication factor, Kafka's default is lowered to the number of brokers, so that a small
+//! cluster works without further settings. In both cases, a message informs the user.
 
 use super::boot::create_topic;
 use super::{Runner, Stop};

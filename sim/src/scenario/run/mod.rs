@@ -1,10 +1,10 @@
 //! Runs one scenario in one Kafka release with one seed.
 //!
-//! 1. The cluster starts and the topics are created (`boot`). This is not part of the printed story of the run, which
-//!    starts at a multiple of 5 s.
+//! 1. The cluster starts and the topics are created (`boot`). Startup is not printed. The printed output of the run
+//!    (its story) starts afterwards, at a virtual time that is a multiple of 5 s.
 //! 2. The steps are executed in order (`verbs`). Virtual time passes only in steps that wait.
-//! 3. After every event, the runner records results delivered to applications, sends traffic that is due, fires
-//!    triggers whose condition holds, and adds new violations to the story.
+//! 3. After every event, the runner records the results that clients delivered to applications, and sends the records
+//!    that are due. It also fires the `when` steps whose condition holds, and adds new violations to the story.
 //! 4. At the end, the audit determines what happened to every record, and the result of the run is computed.
 //!
 //! A run has limits on its events and its virtual time. It ends early when a condition is not met in time, an `expect`
@@ -231,9 +231,9 @@ fn run_strict<'a>(
     })
 }
 
-/// Runs a randomly generated scenario, and skips the steps that cannot be executed when their turn comes. Examples are
-/// a restart of a running node, or a step that names a role which no node has. Returns the result, and a new scenario
-/// with only the executed steps. A run of the new scenario has the same hash as this run.
+/// Runs a randomly generated scenario, and skips each step that cannot be executed when it is reached. For example, a
+/// step is skipped if it restarts a running node, or if it names a role that no node has. Returns the result of the
+/// run, and a new scenario with only the executed steps. A run of the new scenario has the same hash as this run.
 pub fn realise<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -259,7 +259,7 @@ pub(in crate::scenario) struct Runner<'a> {
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
     /// The result of the operator's last command.
     pub operator_result: Option<Result<(), OperatorError>>,
-    /// The ongoing partition reassignments in the most recent output of the admin tool that lists them.
+    /// The ongoing partition reassignments, as the admin tool most recently listed them.
     pub listed: Vec<OngoingReassignment>,
     /// The operator commands that have not completed yet.
     pub orders: VecDeque<Order>,
@@ -276,10 +276,10 @@ pub(in crate::scenario) struct Runner<'a> {
     violations_recorded: usize,
     budget: Budget,
     onlooker: Option<Onlooker<'a>>,
-    /// The JSON paths of the scenario steps that were skipped because they could not be executed. `None` if such a step
-    /// aborts this run instead.
+    /// The JSON paths of the scenario steps that were skipped because they could not be executed. `None` if this run
+    /// does not skip such steps, and is aborted by them instead.
     skipped: Option<BTreeSet<String>>,
-    /// Whether the run continues after a failed expectation, and reports it.
+    /// Whether the run reports a failed expectation and then continues, instead of ending.
     regardless: bool,
     /// Whether a step whose condition is not met is skipped instead of ending the run. `unmet` collects the JSON paths
     /// of such steps.
@@ -443,8 +443,9 @@ impl<'a> Runner<'a> {
         gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
-        // Allow the remaining steps to have no effect. Either they were generated at random, or the scenario is about
-        // to be shrunk. Shrinking removes other steps, which can leave these steps without an effect.
+        // Allow the remaining steps to have no effect, for one of two reasons. Randomly generated steps often have no
+        // effect. Or the scenario is about to be shrunk (minimised by removing steps), and removing one step can leave
+        // another step without an effect.
         Scenario { steps, may_miss: true, ..scenario.clone() }
     }
 
@@ -454,7 +455,7 @@ impl<'a> Runner<'a> {
         Box::new(Aborted { problem, era: self.era.clone(), seed, world: self.world })
     }
 
-    /// Returns whether impossible steps are skipped.
+    /// Returns whether this run skips the scenario steps that cannot be executed, instead of being aborted.
     pub fn is_lenient(&self) -> bool {
         self.skipped.is_some()
     }
@@ -577,8 +578,9 @@ impl<'a> Runner<'a> {
                 instead.push(line);
             }
         }
-        // For each record whose acknowledgement the step waited for, add the error that prevented the acknowledgement.
-        // That error is known only in a run whose events are recorded.
+        // The step may have waited for records to be acknowledged. For each such record that is still pending, add the
+        // error that prevented the acknowledgement. That error is known only if the run records its events for
+        // printing.
         let awaited = conditions.iter().flat_map(|condition| match condition {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
@@ -613,7 +615,7 @@ fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     left
 }
 
-/// Returns whether any condition in `steps`, including those inside triggers, matches `is`.
+/// Returns whether any condition in `steps`, including those nested in `when` steps, matches the predicate `is`.
 fn any_condition(steps: &[Step], is: &dyn Fn(&Condition) -> bool) -> bool {
     steps.iter().any(|step| {
         let within = matches!(step.bare(), Step::When(when) if any_condition(&when.steps, is));

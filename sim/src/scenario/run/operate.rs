@@ -1,6 +1,6 @@
 //! Runs the admin commands of scenario steps. A step normally waits until the admin tool returns, as an operator at a
-//! terminal would. No virtual time can pass in the steps nested in a `when` step. There the command runs in the
-//! background, and its result is checked when it arrives.
+//! terminal would. A step that is nested in a `when` step cannot wait, because no virtual time may pass there. The
+//! command of such a step runs in the background, and its result is checked when the command completes.
 
 use super::{At, Runner, Stop, Unmet};
 use crate::scenario::source::Path;

@@ -2,8 +2,9 @@
 //! settings and start times.
 //!
 //! Node 0 is ZooKeeper. It is followed by the brokers in file order, the operator, the clients, and any KRaft
-//! controllers. The broker that should become the controller starts first, so that it holds `/controller` before the
-//! others start. In a quorum of combined nodes it wins the election because its timeout expires first.
+//! controllers. The broker that should become the controller starts first, so that it creates the `/controller` znode
+//! before the other brokers start. In a KRaft cluster whose nodes are both brokers and controllers, that broker wins
+//! the election because its election timeout expires first.
 
 use crate::disk::Journal;
 use crate::scenario::cluster::{Controllers, JournalWord};

@@ -27,7 +27,7 @@ pub struct RunResult {
     /// The violated properties and the lost records.
     pub verdict: Verdict,
     /// The number of lost batches whose records have generated values. `verdict.loses` does not list such records
-    /// individually. It has only this count, as its last entry.
+    /// individually. Instead, the last entry of `verdict.loses` is this count.
     pub nameless_losses: u64,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
@@ -50,8 +50,8 @@ pub struct RunResult {
     /// reasons: the step has an effect in another release that the scenario lists, or the run still produced the
     /// property violation that the file expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
-    /// Conditions of the scenario that were not met but did not stop the run, because the file's settings were
-    /// overridden.
+    /// Conditions of the scenario that were not met. They did not stop the run, because a run with overridden settings
+    /// continues after an unmet condition.
     pub missed: Vec<Unmet>,
     /// Events that the scenario file requires (`sees`) but that did not occur. They are checked only if the run
     /// recorded its events, and only in the scenario's default Kafka release (`told`).
@@ -66,8 +66,9 @@ impl RunResult {
         self.ended.millis()
     }
 
-    /// Returns a warning for each scenario step that has no effect in any Kafka release, in a scenario that still
-    /// produces the property violation that its file expects.
+    /// Returns a warning for each scenario step that has no effect in any Kafka release. Such a step gets only a
+    /// warning, instead of failing the run, if the scenario still produces the property violation that its file
+    /// expects.
     pub fn warnings(&self) -> Vec<String> {
         let idle = self
             .only_elsewhere
@@ -82,7 +83,7 @@ impl RunResult {
 pub struct Unmet {
     /// A description of the awaited or expected condition.
     pub what: String,
-    /// Lines that describe the actual state.
+    /// Lines of text that describe the state that was found instead of the expected condition.
     pub instead: Vec<String>,
     /// The location in the scenario file of the step whose condition was not met, as `file:line:column`.
     pub place: String,

@@ -54,8 +54,8 @@ pub enum Payload {
 #[derive(Clone, Default, Debug)]
 pub struct Sends {
     sent: u64,
-    /// For each send command that an application gave its producer, the records in that command whose values the
-    /// scenario file gives explicitly. An entry is removed when the application resends its records.
+    /// The records whose values are written in the scenario file, grouped by the command with which an application
+    /// passed them to its producer. An entry is removed when the application resends the entry's records.
     named: BTreeMap<SendId, Named>,
     /// For each record value, the id of the latest command that passed the record to a producer.
     by_name: BTreeMap<String, SendId>,
@@ -132,7 +132,8 @@ impl Sends {
     }
 
     /// Resends an application's records that have been neither acknowledged nor reported as failed, oldest first. Only
-    /// records with explicit values are resent. Returns those values and the commands for the producer.
+    /// records whose values are written in the scenario file are resent. Returns those values and the commands for the
+    /// producer.
     pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<Command>) {
         let is_open = |send: &SendId| ledger.get(*send).is_none_or(|entry| entry.outcome == Outcome::Open);
         let mine = self.named.iter().filter(|(send, named)| named.by == by && is_open(send));

@@ -14,7 +14,7 @@ pub enum Load {
     Named(VecDeque<String>),
     /// Records with generated values. A fixed number of them is sent in each interval.
     Filler {
-        /// The number of intervals in which records are still to be sent.
+        /// The number of remaining intervals in which this traffic source sends records.
         left: u64,
         /// The number of records that are sent in each interval.
         records: u64,

@@ -60,7 +60,7 @@ pub struct Transform {
 struct Poll {
     /// The output records that have not been sent yet.
     results: Vec<ToSend>,
-    /// Whether a partition that this `poll` returned records for was revoked after the `poll`.
+    /// Whether, after this `poll` call, a partition was revoked for which the call had returned records.
     is_revoked: bool,
     /// The consumer's positions before the `poll`. A partition is removed from this map when the consumer loses it.
     began: BTreeMap<TopicPartition, Offset>,
@@ -131,8 +131,8 @@ impl Transform {
                     result.is_done |= result.of.0 == *partition && (*from..*to).contains(&result.of.1);
                 }
             }
-            // This rebalance affects the partitions in `event`. The consumer will resume them from the group's
-            // committed offsets, so forget their positions from before each `poll`.
+            // The consumer will resume the partitions of this rebalance event from the group's committed offsets.
+            // Therefore, forget the positions that were saved for those partitions before each `poll`.
             Delivery::Rebalanced(event) if reads => {
                 for (_, poll) in &mut self.polls {
                     poll.is_revoked |= event.partitions().iter().any(|of| poll.began.contains_key(of));
@@ -157,7 +157,8 @@ impl Runner<'_> {
             if self.is_down(consumer) || self.is_down(producer) {
                 continue;
             }
-            // A producer can call `initTransactions` only once, so a used producer must be restarted.
+            // A producer can call `initTransactions` only once. Restart the producer if it has already made a
+            // transactional call.
             if of != producer && self.sends.calls.last(producer, None).is_some() {
                 self.world.kill(producer);
                 self.world.restart(producer);

@@ -17,37 +17,37 @@ use std::sync::Arc;
 pub(super) struct Trigger {
     pub when: Arc<When>,
     pub path: Path,
-    /// The time at which the trigger started to wait.
+    /// The time at which the `when` step started to wait for its condition.
     pub since: Time,
-    /// Whether the trigger is allowed never to fire.
+    /// Whether it is acceptable that this `when` step never fires.
     pub may_miss: bool,
-    /// The time at which the trigger expires if its condition has not held.
+    /// The time at which the `when` step expires, unless its condition has become true by then.
     pub until: Time,
-    /// The time at which the trigger's steps are due, once its condition has held.
+    /// The time at which the steps nested in this `when` step are due. It is set when the condition becomes true.
     pub due: Option<Time>,
     /// The parts of the cluster state that the condition reads. `None` if changes to some of them are not tracked.
     looks_at: Option<LooksAt>,
     /// The value of the cluster's change counter (`World::version`) when the condition was last evaluated as false.
-    /// `None` if that has not happened yet.
+    /// `None` if the condition has never been evaluated as false.
     false_in: Option<u64>,
 }
 
-/// All triggers that have not fired.
+/// All `when` steps that have not fired.
 #[derive(Clone, Default)]
 pub(super) struct Triggers {
-    /// The triggers that can still fire, in the order of their steps.
+    /// The `when` steps that can still fire, in the order in which the scenario lists them.
     pub waiting: Vec<Trigger>,
-    /// The triggers that expired without firing.
+    /// The `when` steps that expired without firing.
     forgotten: Vec<Trigger>,
-    /// The earliest time at which a trigger's steps are due.
+    /// The earliest time at which the nested steps of any `when` step are due.
     next_due: Option<Time>,
-    /// A pair of a `World::version` value (the number of cluster state changes) and a time. While `World::version`
-    /// keeps this value, no waiting `when` step can fire before this time. The runner then skips checking those steps.
+    /// Lets the runner skip checking the waiting `when` steps. The pair is `(version, time)`: as long as the cluster's
+    /// change counter (`World::version`) equals `version`, no waiting `when` step can fire before `time`.
     rest: Option<(u64, Time)>,
 }
 
 impl Triggers {
-    /// Returns the waiting and the expired triggers, oldest first.
+    /// Returns the `when` steps that are still waiting and those that expired without firing, oldest first.
     pub fn all(&self) -> impl Iterator<Item = &Trigger> {
         let mut all: Vec<&Trigger> = self.forgotten.iter().chain(&self.waiting).collect();
         all.sort_by_key(|trigger| trigger.since);
@@ -73,7 +73,7 @@ impl Triggers {
 }
 
 impl Runner<'_> {
-    /// Registers a trigger, which starts to wait for its condition.
+    /// Registers a `when` step, which starts to wait for its condition.
     pub fn arm(&mut self, when: &When, path: Path) {
         let since = self.world.now();
         self.triggers.rest = None;
@@ -89,7 +89,7 @@ impl Runner<'_> {
         });
     }
 
-    /// Fires the triggers whose condition holds or whose delay has elapsed.
+    /// Fires the `when` steps whose condition holds or whose delay has elapsed.
     #[inline]
     pub(super) fn fire_due_triggers(&mut self) -> Result<(), Stop> {
         let rests =
@@ -105,8 +105,8 @@ impl Runner<'_> {
         self.triggers.rest = None;
         let fired = self.check_triggers();
         self.triggers.find_next_due();
-        // Later checks of the waiting `when` steps may be skipped only if none fired now. A `when` step that fired may
-        // have made the condition of another `when` step true.
+        // The runner skips checking the waiting `when` steps while nothing changes. Allow that only if no `when` step
+        // fired just now, because a step that fired may have made the condition of another `when` step true.
         if !fired? {
             self.triggers.rest =
                 self.triggers.idle_until().map(|until| (self.world.version(LooksAt::ALL), until));
@@ -118,7 +118,7 @@ impl Runner<'_> {
         self.watch_since(trigger.since).holds(&trigger.when.condition)
     }
 
-    /// Checks every waiting trigger. Returns whether any fired.
+    /// Checks the condition of every waiting `when` step. Returns whether any of those steps fired.
     fn check_triggers(&mut self) -> Result<bool, Stop> {
         let now = self.world.now();
         let mut fired = false;

@@ -15,7 +15,7 @@ use kafka::time::Time;
 pub struct Watch<'a> {
     /// The simulated world.
     pub world: &'a World,
-    /// The records that applications sent and read, and their results.
+    /// The records that applications sent and read, and whether each sent record was acknowledged or failed.
     pub sends: &'a Sends,
     /// The Kafka release in which the scenario is run.
     pub era: &'a Era,

@@ -20,8 +20,8 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
 }
 
 /// Returns whether the result of a run matches the result that the scenario file expects. The order of lost records is
-/// ignored. If the file lists `batches` without a number as lost, that matches the loss of one or more batches of
-/// records with generated values.
+/// ignored. The file's list of losses may contain the word `batches` without a number. That entry matches the loss of
+/// one or more batches of records with generated values.
 pub fn fits(expected: &Verdict, is: &Verdict) -> bool {
     is.violates == expected.violates && is.by == expected.by && same_losses(expected, is)
 }
@@ -98,8 +98,8 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     for record in expected.loses.iter().filter(named).filter(|record| !is.loses.contains(record)) {
         lines.push(format!("  {record} was expected to be lost, but was not lost"));
     }
-    // Records with generated values are not listed individually. They are counted for each setting under which Kafka
-    // allows their loss.
+    // Lost records with generated values are not listed individually. They are grouped by the setting under which Kafka
+    // allows the loss, such as `acks=1`, and each group is counted.
     let mut nameless: Vec<(Option<&str>, u64)> = Vec::new();
     for (record, declared) in result.audit.lost() {
         if !record.is_named {

@@ -482,7 +482,8 @@ pub(super) fn link(name: &str, path: &str, directory: &str) -> String {
     format!("[`{name}`](../{directory}/{path}.json)")
 }
 
-/// Returns a scenario's entry on the course page: its link, title and lesson.
+/// Returns a scenario's entry on the course page: a link, the title, and the sentence that says what the scenario
+/// teaches (`lesson`).
 fn entry(name: &str, path: &str, ready: &ValidScenario, directory: &str) -> String {
     let scenario = ready.scenario();
     let mut text = format!("{}: *{}*.", link(name, path, directory), scenario.title.trim_end_matches('.'));

@@ -1,17 +1,18 @@
 //! Finds the release-dependent rules that make a scenario give different results in two Kafka releases. The method is
-//! to run one release with some rules set as in the other release.
+//! to run the scenario in one release while some rules have the values of the other release.
 //!
 //! 1. If the difference depends on the seed, it is due to chance and no rule is reported. Both releases are therefore
-//!    first run with other seeds (`is_stable`). If the result of a release varies, the difference counts only if
-//!    several seeds show it, and if the releases do not both sometimes have the other release's result.
+//!    first run with other seeds (`is_stable`). If the result of a release varies with the seed, the difference counts
+//!    only if several seeds show it. The difference does not count if each release sometimes has the other release's
+//!    result.
 //! 2. The candidates are the rules whose values differ between the releases. A rule causes the difference if changing
 //!    only that rule gives one release the other's result, also with other seeds (`decides_with_seeds`).
 //! 3. If no single rule causes the difference, a combination of rules may cause it. Candidates are removed from the
 //!    combination one at a time, as long as the result stays the same.
 //!
 //! Two results match if they have the same violations and losses, whatever the number of lost batches of generated
-//! records. If no candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which
-//! describe the unmodified release.
+//! records. If no candidate rule gives a matching result, only the violations are compared. Runs with changed rules
+//! ignore failed `expect` steps, because those steps describe the unmodified release.
 //!
 //! Finding the rules takes many runs. For the table that compares releases, the number of runs is not limited
 //! ([`differences`]). For the heading above the output of a single run, the limit is the number of events that checking
@@ -42,11 +43,12 @@ pub struct Deciding {
     /// The release-dependent rules that cause the different results, in the order in which Trial defines its rules.
     /// Empty if no rule causes the difference.
     pub rules: Vec<&'static str>,
-    /// If true, a run in one Kafka release gets the result of the other release only when all the `rules` are set as in
-    /// that other release. If false, setting any one of the `rules` that way is enough.
+    /// Whether the `rules` cause the difference only in combination. If true, a run in one Kafka release gets the other
+    /// release's result only when all the `rules` are given the other release's values. If false, changing any one of
+    /// the `rules` is enough.
     pub together: bool,
-    /// Whether the two Kafka releases give different results with several seeds, or only by chance, or whether the
-    /// cause of the difference is unknown.
+    /// How well the difference between the results in the two Kafka releases is understood. The difference is either
+    /// confirmed with several seeds, or due to chance, or unexplained.
     pub known: Known,
 }
 
@@ -127,9 +129,9 @@ const SEEDS_TO_SEE: u64 = 50;
 const CONFIRMING_SEEDS: u64 = 3;
 /// The number of seeds with which two releases are run if the result of one release varies with the seed.
 const SAMPLED_SEEDS: u64 = 32;
-/// The minimum number of seeds with which two Kafka releases must differ in the same way, if the scenario's result
-/// varies with the seed. In addition, no seed may show the opposite difference. The probability that this happens by
-/// chance is 1 in 32.
+/// If a scenario's result varies with the seed, two Kafka releases are compared over many seeds. The releases count as
+/// different only if at least this many seeds show the same difference, and no seed shows the opposite difference. The
+/// probability of meeting both conditions by chance is 1 in 32.
 const MIN_DIFFERING_SEEDS: usize = 6;
 
 /// Returns the entries of the scenario file's list of further reading (`read`). If two Kafka releases give different
@@ -141,9 +143,9 @@ fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
 /// Finds the release-dependent rules that give a scenario different results in two releases.
 fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
     let seeds = match is_stable(runs, earlier)? && is_stable(runs, later)? {
-        // Changing a release-dependent rule may change the result of a run only because it shifts the timing of events.
-        // To exclude that, the change is tested with other seeds. A few seeds are enough if neither Kafka release has a
-        // result that varies with the seed.
+        // Changing a release-dependent rule can change the result of a run merely by shifting the timing of events. To
+        // exclude such a coincidence, the changed rule is also tested with other seeds. A few seeds are enough here,
+        // because the result does not vary with the seed in either Kafka release.
         true => (1..=CONFIRMING_SEEDS).collect(),
         false => match from_many_seeds(runs, earlier, later)? {
             Some(seeds) => seeds,
@@ -217,8 +219,9 @@ fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Resul
 }
 
 /// Returns each release-dependent rule that is enough by itself to explain why a scenario has different results in two
-/// Kafka releases. The test for a rule is to run the release `from` with that rule set as in the release `to`. This
-/// must give the result of `to`, both with the original seed and with the seeds in `seeds`.
+/// Kafka releases. To test a rule, the scenario is run in the release `from`, but the rule gets the value that it has
+/// in the release `to`. That run must give the result of `to`, both with the original seed and with the seeds in
+/// `seeds`.
 fn rules_deciding_alone(
     runs: &Runs<'_>,
     from: Came<'_>,
@@ -242,9 +245,10 @@ fn rules_deciding_alone(
     Ok(Vec::new())
 }
 
-/// Checks that one release-dependent rule really causes the different results of two Kafka releases. Runs the release
-/// `from` with this rule set as in the release `to`, and returns whether that gives the result of `to` for every seed
-/// in `seeds`. If it does not, the rule changed the result only by shifting the timing of events.
+/// Checks that one release-dependent rule really causes a scenario's different results in two Kafka releases. Runs the
+/// scenario in the release `from`, but gives the rule the value that it has in the release `to`. Returns whether the
+/// run has the result of `to` for every seed in `seeds`. If not, the rule changed the result only by shifting the
+/// timing of events.
 fn decides_with_seeds(
     runs: &Runs<'_>,
     from: &Era,
@@ -306,8 +310,8 @@ fn smallest_subset<T: Clone, E>(
 
 type Same = fn(&Verdict, &Verdict) -> bool;
 
-/// Returns the comparison functions according to which these two run results are different. The strictest comparison
-/// comes first.
+/// Run results can be compared by their violations and losses, or by their violations alone. Returns each of these
+/// comparison functions that finds a difference between `one` and `other`. The stricter function comes first.
 fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
     let differ: Vec<Same> =
         [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect();
@@ -350,8 +354,8 @@ pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, 
     found
 }
 
-/// Returns the release-dependent rules that make two releases end differently with this seed. `earlier` is the older
-/// release.
+/// Returns the release-dependent rules that give a scenario different results in two Kafka releases when it is run with
+/// `seed`. `earlier` is the older release.
 #[deprecated(since = "0.1.1", note = "use `differences`")]
 pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
     let runs = Runs::new(ready, seed, None, &[]);
@@ -369,13 +373,13 @@ pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
     needed
 }
 
-/// The minimum event limit for the runs that find out why a scenario has a different result in another Kafka release.
-/// The limit applies even if the requested run itself has fewer events. Simulating this many events takes a fraction of
-/// a second.
+/// Extra runs find out why a scenario has a different result in another Kafka release. Together they may always
+/// simulate at least this many events, even if the run that the user requested has fewer events. Simulating this many
+/// events takes a fraction of a second.
 const MIN_SEARCH_EVENTS: u64 = 50_000;
 
-/// Looks at the Kafka releases in the file's `verdicts` that come directly before and after the release of this run.
-/// Returns those in which the scenario has a different result, each with the cause of the difference.
+/// Compares this run with the previous and the next Kafka release in the scenario file's `verdicts`. Returns each of
+/// those two releases in which the scenario has a different result, together with the cause of the difference.
 pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
@@ -390,9 +394,9 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
         .position(|era| era.release == result.era.release)
         .expect("the release of the run is in the list of releases");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
-    // The number of runs that `trial run` needs in any case to check the results that the scenario file expects.
-    // Finding out why two Kafka releases give different results may simulate as many events as those runs, or
-    // `MIN_SEARCH_EVENTS` if that is more.
+    // `calls` is the number of runs that `trial run` performs to check the results that the scenario file expects. It
+    // limits the extra runs that find out why two Kafka releases give different results. The extra runs may simulate as
+    // many events as `calls` runs do, or `MIN_SEARCH_EVENTS` events if that is more.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
     let runs = Runs::new(
         ready,
@@ -414,9 +418,9 @@ pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Decidi
     found
 }
 
-/// Finds out why a scenario has different results in two Kafka releases. `is` is the release that was just run, and
-/// `written` is another release with the result that the file expects for it. Returns `None` if there is no difference,
-/// or if no release-dependent rule causes the difference. The cheapest checks come first.
+/// Finds out why a scenario has different results in two Kafka releases. `is` holds the release that was just run and
+/// its result. `written` holds another release and the result that the scenario file expects there. Returns `None` if
+/// there is no difference, or if no release-dependent rule causes the difference. The cheapest checks come first.
 fn explain_neighbour(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<Deciding>, Spent> {
     if runs.plain(is.0, 1)?.is_none_or(|other| !alike(&other, is.1)) {
         return Ok(Some(Deciding::only(Known::Chance)));

@@ -230,7 +230,8 @@ impl Story {
         }
     }
 
-    /// Adds the settings, with their values, and all text in a JSON value to the search index.
+    /// Adds the contents of a JSON value to the search index of the built-in scenarios. The index gets all text, and
+    /// every setting with its value.
     fn index_value(&mut self, key: &str, value: &Value) {
         match value {
             Value::Object(entries) => entries.iter().for_each(|(key, value)| self.index_value(key, value)),
@@ -314,7 +315,8 @@ fn issue_numbers(question: &str) -> Vec<String> {
     numbers
 }
 
-/// Splits a text into normalised words. A name with dots or a value yields both the whole name and its parts.
+/// Splits a text into normalised words for the scenario search. A compound word, such as `min.insync.replicas` or
+/// `acks=1`, yields both the whole word and its parts.
 fn words(text: &str) -> Vec<String> {
     let inside = |c: char| matches!(c, '=' | '.' | '-' | '_');
     let says_something = |word: &str| {

@@ -31,8 +31,8 @@ impl Cell {
 /// A scenario's path relative to the directory, and its outcome in each release.
 pub type Row = (String, Vec<(Release, Cell)>);
 
-/// Returns the rows of the table of results by scenario and Kafka release, in the order of the course. The rows show
-/// the results that the scenario files expect.
+/// Returns the rows of the table that shows each scenario's expected result in each Kafka release. The results are
+/// taken from the scenario files. The scenarios are in the recommended reading order.
 pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
     let cells = all.iter().map(|ready| {
         let cells = ready.eras.iter().zip(&ready.scenario().verdicts.0);
@@ -65,7 +65,8 @@ pub fn rows(
 fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
     let mut cells: Vec<&(Release, Cell)> = cells.iter().collect();
     cells.sort_by_key(|(release, _)| *release);
-    // If the table lists only one Kafka release of a release line, omit its patch number: print `2.8` for `2.8.2`.
+    // If the table lists only one patch release of a Kafka minor version, omit the patch number: print `2.8` for
+    // `2.8.2`.
     let name = |release: Release| {
         let alike = cells.iter().filter(|(other, _)| other.line() == release.line());
         if alike.count() == 1 { release.line() } else { release.to_string() }

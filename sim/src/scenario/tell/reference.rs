@@ -121,7 +121,8 @@ pub fn conditions(wanted: &str) -> Option<String> {
     text(forms(&[(CONDITIONS, Scope::Condition)]), wanted)
 }
 
-/// Builds one section of the help for scenario files from the JSON Schema, for each pair of heading and [`Scope`].
+/// Builds sections of the help for scenario files from the JSON Schema. Each entry of `kinds` produces one section, and
+/// gives the section's heading and the [`Scope`] of the keywords to list.
 fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
     let schema = strict_schema();
     let examples = examples();

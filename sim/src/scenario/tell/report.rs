@@ -16,8 +16,8 @@ use kafka::era::Era;
 use kafka::rules::Rules;
 use serde_json::{Value, json};
 
-/// The label for a run in which an expectation of the scenario file was not met. Such a run continues instead of
-/// failing if the user has overridden the file's settings.
+/// The label for a run in which an expectation of the scenario file was not met. If the user has overridden the file's
+/// settings, an unmet expectation does not fail the run, and the run continues.
 pub const ELSEWHERE: &str = "expectation not met";
 
 /// The maximum total width of the columns for release-dependent rules in the table that compares releases. The rest of
@@ -90,8 +90,8 @@ fn render_story(
 ) -> String {
     let scenario = ready.scenario();
     let own = Rules::of(era.release).values();
-    // The heading of the output lists only the overridden release-dependent rules, whose values differ from those of
-    // the real Kafka release.
+    // In the heading of the output, list a release-dependent rule only if it is overridden, so that its value differs
+    // from the value in the real Kafka release.
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
     // Print these lines in the heading of the output. The user then sees the cluster set-up before the first question
     // that an `ask` step prints.
@@ -174,8 +174,9 @@ pub fn compared_by(result: &RunResult) -> Vec<(&'static str, u64)> {
     numbers
 }
 
-/// Returns the expectations of the scenario file that a run did not meet. They are returned both if the run continued
-/// after them and if it ended early. A run with an unmet expectation has not tested what the file describes.
+/// Returns the expectations of the scenario file that a run did not meet. This includes an expectation that ended the
+/// run early, and those after which the run continued. A run with an unmet expectation has not tested what the file
+/// describes.
 pub fn left_the_file(result: &RunResult) -> impl Iterator<Item = &Unmet> {
     result.missed.iter().chain(&result.not_reached)
 }
@@ -192,8 +193,8 @@ pub fn is_broken(result: &RunResult) -> bool {
     !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
 }
 
-/// Returns the values that identify the records which were written and not lost, in the order in which the records were
-/// sent.
+/// Lists the records that were written and not lost, in the order in which they were sent. A record is listed by the
+/// value that the scenario gives it. Records with generated values are only counted.
 fn kept(result: &RunResult) -> String {
     let mut kept = Vec::new();
     let mut others = 0;

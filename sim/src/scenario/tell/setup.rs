@@ -61,7 +61,7 @@ fn topic_items(spec: &TopicSpec) -> Vec<String> {
     items
 }
 
-/// Returns a client's entry in the file as `name=value` items.
+/// Returns the settings and other keys that the scenario file gives for a client, each formatted as `name=value`.
 fn client_items(spec: &ClientSpec) -> Vec<String> {
     let Ok(Value::Object(fields)) = serde_json::to_value(spec) else { return Vec::new() };
     // Omit the consumer's start position (`from`) from this description. The user sees that position in the consumer's

@@ -1,5 +1,5 @@
-//! Aliases for some keywords of the scenario format. An alias is called the plain name, as opposed to the original
-//! name.
+//! Aliases for some keywords of the scenario file format. Such a keyword has two names: its original name and an alias.
+//! Identifiers in the code call the alias the plain name.
 //!
 //! A file may use either name of a keyword. The parser converts an alias to the original name, so the rest of Trial
 //! sees only original names. Trial also writes the original names, because other programs read its files. Help texts
@@ -53,8 +53,8 @@ impl Scope {
         self.names(word).map_or(word, |(original, _)| original)
     }
 
-    /// Returns JSON pointers to the parts of the scenario schema that list this kind of keyword. The kinds are
-    /// top-level keys, verbs, conditions and disk faults. The first pointer is to the main list.
+    /// Returns JSON pointers to the parts of the scenario's JSON Schema that list the keywords of this scope (top-level
+    /// keys, verbs, conditions or disk faults). The first pointer leads to the main list of those keywords.
     pub fn schema_pointers(self) -> &'static [&'static str] {
         match self {
             Scope::File => &[""],
@@ -132,8 +132,9 @@ fn add_variant(schema: &mut Value, original: &str, plain: &str) -> bool {
     true
 }
 
-/// Adds an alias for an optional key to a JSON Schema, by copying the key under the name `plain`. If the schema is that
-/// of an enum, the alias is added to every variant. The schema then rejects an object that has both names.
+/// Adds the alias `plain` for the optional key `original` to a JSON Schema, by copying the key's definition. If the
+/// schema describes an enum, the alias is added to every variant. The changed schema rejects an object that has both
+/// the key and its alias.
 fn add_optional_key(schema: &mut Value, original: &str, plain: &str) {
     let add = |object: &mut Value| {
         let properties = object["properties"].as_object_mut().expect("the schema describes an object");

@@ -25,9 +25,9 @@ pub fn mentions(step: &Step, is: &dyn Fn(&str) -> bool) -> bool {
     walk(&json(step), is)
 }
 
-/// Returns a copy of the steps without any name for which the predicate `is` returns true. A step that mentions such a
-/// name is removed. If the name is only one of several elements of a list, the step stays and only that element is
-/// removed.
+/// Removes the names that match the predicate `is` from a copy of the scenario steps, and returns that copy. A step
+/// that mentions such a name is normally removed. But if the name is one of several elements of a list, only that
+/// element is removed.
 pub fn without(steps: &[Step], is: &dyn Fn(&str) -> bool) -> Vec<Step> {
     fn trim(value: &Value, is: &dyn Fn(&str) -> bool) -> Option<Value> {
         match value {

@@ -30,14 +30,14 @@ use serde::ser::{Serialize, Serializer};
 use std::fmt;
 use std::sync::Arc;
 
-/// The format that Trial writes, and the newest that it reads.
+/// The version of the scenario file format that Trial writes. It is also the newest version that Trial can read.
 const CURRENT: u64 = 2;
 
-/// The key of the format number.
+/// The JSON key under which a scenario file states the version of its format.
 pub(super) const KEY: &str = "format";
 
-/// Rejects a file with a newer format. This check comes first, because such a file may have keys that this version does
-/// not know.
+/// Rejects a scenario file whose format version is newer than Trial supports. This check comes first, because such a
+/// file may have keys that this version of Trial does not know.
 pub(super) fn check(source: &Arc<Source>, text: &str, positions: &Positions) -> Result<(), Problem> {
     let Some(place) = positions.exactly(&Path::default().key(KEY)) else { return Ok(()) };
     match text.get(place.clone()).and_then(|number| number.trim_matches('"').parse().ok()) {
@@ -115,9 +115,9 @@ fn has_number(parsed: &Parsed) -> bool {
     parsed.positions.exactly(&Path::default().key(KEY)).is_some()
 }
 
-/// Detects the format of a scenario file that has no format number. If the file has a `drop` step, the scenario is run
-/// once as format 1 and once as format 2. The file is read as format 1 if only the format 1 run gives the results that
-/// the file expects.
+/// Detects the format version of a scenario file that has no `format` key. If the file has a `drop` step, the scenario
+/// is run once as version 1 and once as version 2. The file is read as version 1 if that run gives the results that the
+/// file expects and the version 2 run does not.
 pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if has_number(&parsed) {
         return parsed;
@@ -131,7 +131,7 @@ pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if current != Ending::AsWritten && ending(&old) < current { old } else { parsed }
 }
 
-/// Returns the notice for the user that [`migrated`] has read a scenario file as format 1.
+/// If [`migrated`] has read a scenario file as version 1 of the file format, returns a message that tells the user so.
 pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
     fn converted(steps: &[Step], path: &Path, positions: &Positions) -> Option<usize> {
         steps.iter().enumerate().find_map(|(index, step)| match step.bare() {
@@ -153,7 +153,7 @@ pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
     ))
 }
 
-/// Adds the format number to the schema of a scenario.
+/// Adds the `format` key, which gives the version of the file format, to the JSON Schema of scenario files.
 pub(in crate::scenario) fn add_to_schema(schema: &mut Schema) {
     let number = json_schema!({
         "description": "The version of the scenario file format. Write 2. In format 1, a `drop` step silences a \
@@ -197,8 +197,9 @@ impl<'de> de::Deserialize<'de> for Scenario {
     }
 }
 
-/// The top-level entries of a scenario file, with aliases converted to the original key names. The file's format number
-/// is taken out of the entries and stored here, because [`Scenario`] has no field for it.
+/// The top-level entries of a scenario file, with aliases converted to the original key names. The `format` entry,
+/// which gives the version of the file format, is removed from the entries and stored in `number`, because [`Scenario`]
+/// has no field for it.
 struct WithoutNumber<A> {
     map: A,
     number: Option<u64>,

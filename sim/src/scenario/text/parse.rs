@@ -25,8 +25,8 @@ pub struct Parsed {
     pub positions: Arc<Positions>,
 }
 
-/// Parses the text of a scenario. If the file has a `drop` step and no format number, the scenario is also run, to
-/// detect which format the file uses. If that is the older format,
+/// Parses the text of a scenario. If the file has a `drop` step and does not state its format version, the scenario is
+/// also run, to detect which version the file uses. If the file uses the older version,
 /// [`ValidScenario::warnings`](crate::scenario::validate::Ready::warnings) includes a warning.
 ///
 /// # Errors
@@ -259,8 +259,9 @@ fn describe_eof(text: &str) -> String {
     text.replace("EOF while parsing", "in the middle of")
 }
 
-/// Returns the bytes to mark for a data error. serde_json stops after the invalid value, sometimes at the `}`, `]` or
-/// `,` that follows it. In that case this finds the preceding token that the message names.
+/// Returns the byte range to underline in the message for an invalid value. serde_json reports a position after the
+/// invalid value, sometimes the `}`, `]` or `,` that follows the value. In that case, this function searches backwards
+/// for the token that serde's message names.
 fn invalid_token(text: &str, path: &Path, said: &str, place: Range<usize>) -> Range<usize> {
     if !matches!(text.get(place.clone()), Some("}" | "]" | ",")) {
         return place;
@@ -272,7 +273,7 @@ fn invalid_token(text: &str, path: &Path, said: &str, place: Range<usize>) -> Ra
     }
     let quoted = |mark: char| said.split(mark).nth(1).filter(|named| !named.is_empty());
     let Some(named) = quoted('`').or_else(|| quoted('"')) else { return place };
-    // Search backwards from the closing token, but only on its line.
+    // Search backwards from the `}`, `]` or `,` at which the parser stopped. Accept a match only on the same line.
     let before = &text[..place.start];
     let (string, bare) = (format!("\"{named}\""), named);
     let found = before.rfind(&string).map(|start| start..start + string.len());

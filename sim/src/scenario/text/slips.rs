@@ -8,8 +8,8 @@ use crate::scenario::problem::Problem;
 use kafka::config::{ConfigKind, Definition};
 use std::ops::Range;
 
-/// Explains a common JSON syntax mistake, and returns the bytes to mark. `said` is the parser's message, `at` the
-/// position of the unexpected character, and `place` the token before it.
+/// Explains a common JSON syntax mistake, and returns the byte range to underline in the error message. `said` is the
+/// parser's message, `at` is the position of the unexpected character, and `place` is the token before that character.
 pub fn almost_json(
     text: &str,
     said: &str,

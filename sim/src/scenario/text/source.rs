@@ -178,7 +178,7 @@ fn suggest_built_in(name: &str) -> String {
 /// One segment of the path to a JSON value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Segment {
-    /// The value of a key.
+    /// The path leads to the value of this key in a JSON object.
     Key(String),
     /// An element of a list.
     Index(usize),

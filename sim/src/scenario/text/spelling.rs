@@ -139,8 +139,9 @@ fn has_type(form: &Value, kind: &str) -> bool {
     }
 }
 
-/// Corrects the letter case of the keywords that serde reads as strings: the names of properties and of
-/// release-dependent rules, and `all` after `release`. Also converts rule aliases to the original names.
+/// Corrects the letter case of the keywords that serde reads as plain strings. These are the names of checked
+/// properties, the names of release-dependent rules, and the argument `all` of a `release` step. Also converts rule
+/// aliases to the original names.
 pub(super) fn respell_names(scenario: &mut Scenario) {
     let violated = scenario.verdicts.0.iter_mut().flat_map(|(_, verdict)| &mut verdict.violates);
     for name in violated.chain(&mut scenario.in_force) {

@@ -56,8 +56,9 @@ pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     found.ok_or_else(|| A::Error::custom(format!("a key is missing: {}", T::WHAT)))
 }
 
-/// Returns the hint for an error about the unexpected JSON key `key`. If the user wrote the key next to a step's verb,
-/// but it belongs inside the verb's argument, the hint says so. For any other key, the hint is `expected`.
+/// Returns the hint for an error about the unexpected JSON key `key`. Some keys belong inside the argument of a step's
+/// verb, but users write them next to the verb. For those keys, the hint shows the correct position. For any other key,
+/// the hint is the text `expected`.
 fn nesting<'a>(key: &str, expected: &'a str) -> &'a str {
     match key {
         "survives" => {

@@ -19,7 +19,7 @@ pub fn write(scenario: &Scenario) -> String {
     harmless_page(&layout(&entries(scenario)), false).into_owned()
 }
 
-/// Returns the text of a scenario file without its format number. The `trial replay` commands that Trial prints contain
+/// Returns the text of a scenario file without the `format` key. The `trial replay` commands that Trial prints contain
 /// a hash of this text. The text for a given scenario must therefore be the same in all versions of Trial.
 pub(crate) fn without_format(scenario: &Scenario) -> String {
     let mut entries = entries(scenario);
@@ -30,8 +30,8 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
-        // In memory, the first entry of `verdicts` is the Kafka release whose run is printed by default. In a file the
-        // order of keys has no meaning, so write that release explicitly in the key `told`.
+        // In memory, the first entry of `verdicts` is the Kafka release whose run is printed by default. In a file, the
+        // order of keys has no meaning, so the `told` key must name that release explicitly.
         return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
     let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");
@@ -72,8 +72,8 @@ pub(in crate::scenario) fn inline(value: &Value) -> String {
     }
 }
 
-/// Appends a value to the current line if it fits there with `after` more characters. Otherwise writes it on several
-/// lines.
+/// Appends a JSON value to the current line of `text`, if the value and `after` further characters fit on that line.
+/// Otherwise, writes the value on several lines.
 fn block(value: &Value, indent: usize, after: usize, text: &mut String) {
     let line = inline(value);
     let before = text.rsplit('\n').next().unwrap_or_default().chars().count();

@@ -43,12 +43,12 @@ pub(super) struct Column {
     /// The explanation of this column, which is printed below the table. Empty if the column heading is
     /// self-explanatory.
     pub means: &'static str,
-    /// Extracts the statistic from a run. Returns `None` if there was nothing to measure.
+    /// Computes this column's value from the measurements of a run. Returns `None` if there was nothing to measure.
     pub value: fn(&Measured) -> Option<u64>,
 }
 
 impl Column {
-    /// Formats a value for the table.
+    /// Formats a value of this column for the table that compares runs with different settings.
     pub fn text(&self, value: Option<u64>) -> String {
         let Some(value) = value else { return "-".to_owned() };
         match self.unit {
@@ -164,12 +164,13 @@ pub(super) const COLUMNS: [Column; 23] = [
     trouble("poll threw", POLLS, |came| Some(came.figures.failed_polls.values().sum())),
 ];
 
-/// Returns the mean number of records per batch, in thousandths, rounded to a tenth.
+/// Returns the mean number of records per batch, rounded to one decimal place and multiplied by 1000.
 fn records_per_batch((batches, records): (u64, u64)) -> Option<u64> {
     (records * 10 + batches / 2).checked_div(batches).map(|tenths| tenths * 100)
 }
 
-/// Returns a rate per second, in thousandths, rounded to a tenth (to a hundredth below 10 per second).
+/// Returns a rate per second, multiplied by 1000. The rate is first rounded to one decimal place, or to two decimal
+/// places if it is below 10 per second.
 fn per_second(count: u64, lasted: Micros) -> u64 {
     let thousandths = (count * 1_000_000_000).checked_div(lasted.0).unwrap_or(0);
     let step = if thousandths < 10_000 { 10 } else { 100 };

@@ -154,8 +154,8 @@ impl Row {
             "missed": missed.iter().map(Unmet::to_string).collect::<Vec<_>>(),
         });
         if let (Json::Object(object), Json::Object(run)) = (&mut object, json) {
-            // The expected result in the scenario file does not apply to a run with overridden settings, so there is
-            // nothing to compare.
+            // Omit the JSON keys that compare the run with the result that the scenario file expects. That expected
+            // result does not apply to a run with overridden settings.
             let left_out = ["expected", "as_expected", "differences", "unmet"];
             let told = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
             object.extend(told.map(|(key, value)| (key.clone(), value.clone())));
@@ -203,7 +203,8 @@ impl Row {
     }
 }
 
-/// Formats the table, followed by an explanation of its columns and the expectations that runs did not meet.
+/// Formats the table that compares runs with different settings. Below the table, explains its columns and lists the
+/// scenario's expectations that some runs did not meet.
 pub fn text(rows: &[Row]) -> String {
     let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
     let text = sheet::text(&names, &rows.iter().map(Row::line).collect::<Vec<_>>());

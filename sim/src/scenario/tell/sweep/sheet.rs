@@ -14,7 +14,7 @@ pub(super) struct Line {
     pub label: Option<&'static str>,
     /// One cell for each column of [`COLUMNS`], or `None` if the run was aborted.
     pub cells: Option<Vec<String>>,
-    /// Whether every `expect` of the file was true.
+    /// The text of the table cell that says whether every `expect` step of the scenario file was met.
     pub expected: String,
     /// The result of the run (its violations and losses), as text.
     pub verdict: String,
@@ -25,14 +25,14 @@ const VERDICT: usize = 24;
 const EXPECTED: &str = "as expected";
 const NO_TROUBLE: &str = "0";
 
-/// The selection of columns to show.
+/// The choice of columns to show in the table that compares runs with different settings.
 struct Choice<'a> {
     names: &'a [String],
     lines: &'a [Line],
     shown: Vec<usize>,
     /// The columns that have the same value in every row. Each is printed once below the table instead of in the table.
     same: Vec<usize>,
-    /// The columns omitted for lack of room.
+    /// The columns that are omitted because the table would be wider than the page.
     left_out: Vec<usize>,
     /// The value that all rows share in the `as expected` column, which says whether a run met the scenario's
     /// expectations. This field is set only if the column does not fit in the table. The value is then printed below
@@ -41,7 +41,7 @@ struct Choice<'a> {
 }
 
 impl Choice<'_> {
-    /// The cells of a column.
+    /// Returns the cells of one table column, each with the label of its row.
     fn cells(&self, column: usize) -> impl Iterator<Item = (Option<&'static str>, &str)> {
         self.lines.iter().filter_map(move |line| Some((line.label, line.cells.as_ref()?[column].as_str())))
     }
@@ -93,9 +93,9 @@ impl Choice<'_> {
         (0..last).map(|column| widest(column) + 2).sum::<usize>() + widest(last).min(VERDICT)
     }
 
-    /// Removes columns until the table fits the page. Empty columns go first, then minor statistics that are the same
-    /// in every row, then other minor statistics. The statistics that matter most to clients, such as lost records, go
-    /// last.
+    /// Removes columns until the table fits the page. Empty columns are removed first, then minor statistics that are
+    /// the same in every row, and then the other minor statistics. The statistics that matter most to clients, such as
+    /// lost records, are removed last.
     fn fit(&mut self) {
         while self.width() > page() {
             let last = |is: &dyn Fn(usize) -> bool| self.shown.iter().rposition(|column| is(*column));
@@ -157,7 +157,7 @@ impl Choice<'_> {
     }
 }
 
-/// Formats the table and the explanation of its columns.
+/// Formats the table that compares runs with different settings, followed by an explanation of its columns.
 pub(super) fn text(names: &[String], lines: &[Line]) -> String {
     let mut choice = Choice {
         names,

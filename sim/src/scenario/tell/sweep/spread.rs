@@ -44,7 +44,8 @@ struct Kind<'a> {
     first: u64,
 }
 
-/// A value, and the seed that is printed after it in brackets, if any.
+/// A value in a table cell, and optionally the seed of the run that gave this value. The seed is printed in brackets
+/// after the value.
 type ValueWithSeed = (u64, Option<u64>);
 
 /// The outcomes of one combination of settings over all seeds.
@@ -103,8 +104,8 @@ impl Spread {
         let cells = |of: &dyn Fn(&Column, &Range) -> ValueWithSeed| {
             let cell = |(column, range): (&Column, &Option<Range>)| match range {
                 None => "-".to_owned(),
-                // The table shows a seed next to a value, so that the user can rerun that case. Omit the seed if the
-                // displayed value is the same for all seeds.
+                // The table shows a seed next to a value, so that the user can repeat the run that gave the value. Omit
+                // the seed if the displayed value is the same for all seeds.
                 Some(range) => match of(column, range) {
                     (value, Some(seed))
                         if column.text(Some(range.least)) != column.text(Some(range.most)) =>
@@ -189,9 +190,9 @@ impl Spread {
     }
 }
 
-/// Chooses one run to suggest to the user for inspection, and returns its settings and seed. It first finds the first
-/// statistic that varies with the seed. It then chooses the settings under which that statistic varies most, and the
-/// seed that gave the worst value with those settings.
+/// Chooses one run that the user should inspect, and returns its settings and seed. The choice is based on the first
+/// statistic in the table that varies with the seed. The chosen settings are those under which that statistic varies
+/// most. The chosen seed is the one that gave the worst value with those settings.
 pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     let furthest = |(place, column): (usize, &Column)| {
         let ranges = spreads.iter().filter_map(|spread| Some((spread, spread.range(place)?)));
@@ -202,7 +203,8 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     COLUMNS.iter().enumerate().find_map(furthest)
 }
 
-/// Formats the table, followed by an explanation of its columns and the expectations that runs did not meet.
+/// Formats the table that compares settings over many seeds. Below the table, explains its columns and lists the
+/// scenario's expectations that some runs did not meet.
 pub fn text(spreads: &[Spread]) -> String {
     let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
     let lines: Vec<Line> = spreads.iter().flat_map(Spread::lines).collect();
