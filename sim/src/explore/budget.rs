@@ -1,10 +1,12 @@
-//! The fault budget: limits a random fault plan to the damage that Kafka's durability guarantee covers.
+//! The fault budget. It limits the faults of a randomly generated scenario to the damage that Kafka's durability
+//! guarantee covers.
 //!
 //! Kafka guarantees that a record acknowledged by the whole ISR survives the failure of fewer than
 //! `min.insync.replicas` machines. Processes may be killed and restarted any number of times. A machine that loses its
-//! page cache, or whose disk is damaged, counts as failed for the whole run, because the plan cannot know in advance
-//! when it will have caught up. A run therefore damages fewer machines than the smallest `min.insync.replicas`, unless
-//! its profile allows more. In that case the auditor reports lost records as a declared loss caused by power loss.
+//! page cache, or whose disk is damaged, counts as failed for the whole run, because the generator cannot know in
+//! advance when that machine will have caught up. A run therefore damages fewer machines than the smallest
+//! `min.insync.replicas`, unless its fault profile allows more. If more machines are damaged, lost records are reported
+//! as an allowed (declared) loss caused by power loss.
 
 use super::settings::Shape;
 use crate::scenario::file::Scenario;

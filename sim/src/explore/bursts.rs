@@ -54,7 +54,8 @@ struct BurstState {
     /// The faults that are still active. Each entry has three parts: how many more rounds the fault lasts, the delay
     /// before the fault is undone, and the steps that undo the fault.
     held: Vec<(u64, Micros, Vec<Step>)>,
-    /// The last fault kind used to delay messages, and the last one used to change the leader.
+    /// The fault kinds that this burst of faults used most recently: one kind for delaying messages, and one for
+    /// changing the leader.
     last: BTreeMap<&'static str, FaultKind>,
     planned: Vec<Planned>,
 }
@@ -144,7 +145,8 @@ impl Bursts<'_> {
         if kinds.is_empty() {
             return;
         }
-        // Repeat the previous fault kind half of the time.
+        // With a probability of one half, reuse the fault kind that this burst of faults last chose for the same
+        // purpose.
         let name = if family == Family::Late { "late" } else { "change" };
         let again = burst.last.get(name).copied().filter(|_| act.one_in(6, 2));
         let kind = again.unwrap_or_else(|| act.weighed(3, &kinds));
@@ -330,7 +332,8 @@ pub fn ends(step: &Step) -> bool {
     }
 }
 
-/// Returns whether one of the steps of a fault ends that fault. Do not call this for the step that starts the fault.
+/// Returns whether `step`, which is one of a fault's steps, ends the fault. Do not call this for the step that starts
+/// the fault.
 fn undoes_fault(step: &Step) -> bool {
     match step {
         Step::When(_) => false,

@@ -1,7 +1,7 @@
 //! Client variations and client faults: varied producer settings, records with keys, and faults of a client or its
 //! connections.
 //!
-//! Left out: partitioner settings, and clients of a different release than the brokers.
+//! Not generated: partitioner settings, and clients whose release differs from that of the brokers.
 
 use super::draw::{Draw, Draws, Purpose};
 use super::faults::Drawing;

@@ -224,8 +224,8 @@ impl Drawing<'_> {
         self.later(Micros(1000), Step::When(When { within, after, ..When::at_once(condition, steps) }));
     }
 
-    /// Adds a step that waits until broker `id` has rejoined the ISR, waits for the duration `after`, and then releases
-    /// the held messages.
+    /// Adds a step that does three things in order: it waits until broker `id` has rejoined the ISR, it waits for the
+    /// duration `after`, and it releases the messages that this fault holds back.
     fn release_once_back(&mut self, of: TopicPartition, id: u32, armed: Micros, after: Micros) {
         let back = ReplicaIs { in_isr: Some(true), ..ReplicaIs::any(node(id), Partition(of)) };
         let back = Condition::All(vec![Condition::Alive(node(id)), Condition::Replica(back)]);
@@ -284,7 +284,8 @@ impl Drawing<'_> {
                 self.restart_all(self.away(8));
             }
             FaultKind::Shutdown => {
-                // The broker restarts either before the rest of the cluster notices or after a longer time.
+                // The broker restarts either so soon that the rest of the cluster does not notice the shutdown, or
+                // after a longer time.
                 let soon = Micros(draw.between(15, 1, 300) * 1000);
                 let away = if draw.one_in(16, 2) { soon } else { self.away(8) };
                 if draw.one_in(12, 2) {

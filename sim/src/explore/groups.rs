@@ -6,8 +6,8 @@
 //! delayed or lost, and their coordinator moves. At the end all members run and process quickly, and the group must
 //! become stable and make progress ([`LIVENESS`]).
 //!
-//! Left out: members of different releases, and applications that commit before processing and therefore lose records
-//! when they are killed.
+//! Two things are not generated: members of different releases, and applications that commit before processing. Such
+//! applications would lose records when they are killed.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;
@@ -212,8 +212,9 @@ impl Drawing<'_> {
 /// records.
 const JOINED: Span = Span(Micros(30_000_000));
 
-/// Returns the steps that make all members run and process quickly again. Each partition then gets one more record,
-/// because an application whose commit failed commits again only after it receives a new record.
+/// Returns the steps that restart or resume all consumer group members, and make them process records quickly again.
+/// One more record is then produced to each partition, because an application whose commit failed commits again only
+/// after it receives a new record.
 pub fn settle(shape: &Shape) -> Vec<Step> {
     let mut steps = Vec::new();
     for (name, wants) in &shape.members {

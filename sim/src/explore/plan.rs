@@ -6,7 +6,7 @@
 //!    ([`super::bursts`]). No more machines are damaged than Kafka guarantees to survive ([`super::budget`]).
 //! 3. The records that applications send during the window ([`super::workload`]).
 //! 4. In KRaft clusters, controller faults and early metadata snapshots (`controllers`, `metadata`).
-//! 5. In one plan of three, verbs and client options that the steps above do not use (`extras`).
+//! 5. In one plan of three, step types and client options that the parts above do not use (`extras`).
 //! 6. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
 //!
 //! Steps are sorted by time and separated by `run_for` steps. A generated step may be impossible when its time comes,
@@ -65,7 +65,8 @@ pub(super) enum Generation {
     Transactions,
     /// The generator version that added consume-transform-produce applications (`transform`).
     Transforms,
-    /// The generator version that added all other step types and client options (`extras`).
+    /// The version of the scenario generator that added optional features (`extras`). They cover the step types and
+    /// client options that earlier versions never used.
     Extras,
 }
 

@@ -6,12 +6,13 @@
 //! `read_committed` and another `read_uncommitted`.
 //!
 //! Coordinators fail and move, transaction requests and records are delayed or lost, and producers are killed. At the
-//! end no transaction is open, and none may hold back the last stable offset ([`LIVENESS`]).
+//! end all transactions are closed, and none may hold back the last stable offset ([`LIVENESS`]).
 //!
-//! One plan in eight of the profiles `clients` and `everything` has one transactional application in addition to its
-//! other producers. Group members that commit offsets in transactions are generated in `transforms.rs`.
+//! With the fault profiles `clients` and `everything`, one generated scenario in eight has a transactional application
+//! in addition to its other producers. Group members that commit offsets in transactions are generated in
+//! `transforms.rs`.
 //!
-//! Left out: changes of `transaction.version`.
+//! Changes of `transaction.version` are not generated here.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;
@@ -38,7 +39,7 @@ const LONGEST: u64 = 20_000;
 /// time out and its markers be resent.
 pub const PATIENCE: Micros = Micros::from_millis(LONGEST as i64 + 45_000);
 
-/// The group whose offsets are committed with transactions.
+/// The id of the consumer group for which producers commit offsets inside their transactions.
 const GROUP: &str = "w";
 
 /// The maximum number of transactions per application in a random fault plan.
@@ -85,7 +86,8 @@ pub(super) fn mix_in(
     is_one
 }
 
-/// Adds `__transaction_state` and `__consumer_offsets`, with `least` replicas or more if there are enough brokers.
+/// Adds the topics `__transaction_state` and `__consumer_offsets`. Each gets at least `least` replicas, but no more
+/// replicas than there are brokers.
 fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &Shape) {
     let draw = draws.about(Purpose::Transactions, 0);
     let brokers: Vec<i32> = (0..shape.brokers as i32).collect();

@@ -12,7 +12,7 @@ use kafka::time::Micros;
 /// A step and the time at which it runs.
 pub type Planned = (Micros, Step);
 
-/// The maximum number of records in the stream to one partition.
+/// The maximum number of records that the generated workload sends at regular intervals to one partition.
 const MOST_RECORDS: u64 = 40;
 
 /// Returns a `produce` step without values, from producer number `which` to partition number `to`.

@@ -30,8 +30,9 @@ use crate::scenario::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 
-/// Checks random clusters, settings, workloads and faults of a profile, such as `elections`, `durability`, `network`,
-/// `everything`, `groups` or `clients`. By default it runs 100 trials of Kafka 3.9.
+/// Returns a check that runs randomly generated tests (trials), each with its own cluster, settings, workload and
+/// faults. `profile` selects the kinds of fault: for example `elections`, `durability`, `network`, `everything`,
+/// `groups` or `clients`. By default the check runs 100 trials of Kafka 3.9.
 ///
 /// ```
 /// trial::explore("elections").era("3.9").trials(3).check();

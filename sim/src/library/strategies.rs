@@ -161,8 +161,8 @@ const PASSES: [Candidates; 11] = [
     waits::shorter,
 ];
 
-/// Returns smaller versions of a scenario: without half of the steps, then without a quarter, and so on down to single
-/// steps.
+/// Returns smaller versions of a scenario, each of which lacks one chunk of steps. The first chunks are halves of the
+/// scenario, the next are quarters, and so on down to single steps.
 fn fewer_steps(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut size = plan.steps.len() / 2;
@@ -187,7 +187,8 @@ pub struct PlanTree {
     held: Plan,
     tried: Option<Plan>,
     pass: usize,
-    /// The candidate scenarios of the current shrinking pass that are still to be tried, the next one last.
+    /// The candidate scenarios of the current shrinking pass that have not been tried yet. They are taken from the end
+    /// of the vector.
     left: Vec<Scenario>,
     /// The number of consecutive shrinking passes that found no smaller failing scenario.
     passes_without_progress: usize,
@@ -205,7 +206,7 @@ impl PlanTree {
         self.left.reverse();
     }
 
-    /// Selects the next valid candidate. Returns false if there is none.
+    /// Selects the next smaller scenario to test, skipping invalid scenarios. Returns false if none is left.
     fn next(&mut self) -> bool {
         self.tried = None;
         loop {

@@ -82,7 +82,7 @@ pub struct Found {
     pub properties: Vec<String>,
     /// For each fault profile and each range of seeds, the number of the first trial that failed for this cause.
     pub first: Vec<[Option<u64>; BASES]>,
-    /// The result of shrinking one of the trials.
+    /// The result of shrinking one of the random test runs that failed for this cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<Shrunk>,
 }

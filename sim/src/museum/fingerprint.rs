@@ -1,6 +1,6 @@
-//! The fingerprint (a hash) of what the bug catalogue's trial counts depend on: the scenario generator, the simulator's
-//! behaviour, and the rules of all releases. If any of these changes, the fingerprint changes and earlier counts are
-//! stale.
+//! The bug catalogue stores counts of random test runs. This module computes a hash (fingerprint) of what those counts
+//! depend on: the scenario generator, the simulator's behaviour, and the release-dependent rules of all Kafka releases.
+//! If any of these changes, the fingerprint changes and earlier counts are stale.
 //!
 //! The list of known Kafka flaws is not part of the fingerprint. Adding a flaw to that list can only affect failing
 //! runs for which no cause was found, and those runs are repeated ([`super::work::try_again`]).

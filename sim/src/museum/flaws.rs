@@ -1,8 +1,9 @@
 //! The list of bugs in the catalogue.
 //!
-//! Each entry names a scenario and the rule that fixes the bug. Everything else is derived: the KIP or KAFKA number
-//! from the rule, the description and steps from the scenario, and the releases from the rule's ranges. A test checks
-//! that the rule decides the scenario's result, and that no scenario is missing from the list.
+//! Each entry names a scenario that shows the bug, and the release-dependent rule that fixes the bug. Everything else
+//! is derived from these two. The rule gives the KIP or KAFKA number and the affected releases. The scenario gives the
+//! description and the steps. A test checks that the scenario's result depends on the rule, and that no scenario is
+//! missing from the list.
 
 use super::book::ResultsFile;
 use super::wing::Wing;
@@ -256,8 +257,8 @@ impl Flaw {
         }
     }
 
-    /// If the bug is a known flaw, returns which clusters do not have it. If the bug is fixed by a release-dependent
-    /// rule, returns `End::Never`.
+    /// For a known flaw (a Kafka bug that no release-dependent rule fixes), returns which clusters do not have the bug.
+    /// For any other bug, returns `End::Never`.
     pub fn end(&self) -> End {
         match self.mended_by {
             Rule(..) => End::Never,
@@ -270,9 +271,10 @@ impl Flaw {
         self.fix_boundaries()[0]
     }
 
-    /// Like [`Flaw::releases`], but prefers a release in which the random test runs found the bug. If the fix was
-    /// backported, several minor versions each have a last release with the bug. In the newest of those releases,
-    /// another bug may hide this bug.
+    /// Like [`Flaw::releases`], but prefers a release in which the random test runs found the bug. There is a choice if
+    /// the fix was backported, because several minor versions then each have a last release with the bug. The newest of
+    /// those releases is not always suitable, because a different bug may keep the test runs from finding this one
+    /// there.
     pub fn seen_in(&self, book: &ResultsFile) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
@@ -280,7 +282,8 @@ impl Flaw {
         fix_boundaries.iter().find(|(with, _)| is_seen(*with)).copied().unwrap_or(fix_boundaries[0])
     }
 
-    /// Returns each release that has the bug and is followed by a release without it, the newest first.
+    /// Returns each pair of consecutive releases in which the first release has the bug and the second does not. The
+    /// newest pair comes first. If no release fixes the bug, returns the newest release and `None`.
     fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {

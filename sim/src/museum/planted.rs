@@ -1,7 +1,7 @@
-//! Bugs that are deliberately planted in the simulated Kafka, to test the checkers: the values of the rules `planted`
-//! and `planted-in-quorum` that no release has. Random test runs look for each bug in the newest Kafka release of its
-//! bug category. A planted bug counts as found when a run has a failure that disappears if the run is repeated without
-//! the bug.
+//! Bugs that are deliberately planted in the simulated Kafka, to test the checkers. Each bug is turned on by a value of
+//! the rule `planted` or `planted-in-quorum`. No real Kafka release has those values. Random test runs look for each
+//! bug in the newest Kafka release of its bug category. A planted bug counts as found when a run has a failure that
+//! disappears if the run is repeated without the bug.
 
 use super::wing::Wing;
 use super::work::{Place, question};
@@ -24,7 +24,8 @@ pub struct Planted {
     pub value: RuleValue,
 }
 
-/// Returns every value of the rules in `RULES`, including the values without a bug.
+/// Returns every value of the rules in `RULES`. These rules turn deliberately planted bugs on, and the result also
+/// includes the values that turn no bug on.
 fn all() -> impl Iterator<Item = Planted> {
     let rules = Rules::list();
     RULES.into_iter().flat_map(move |(rule, wing)| {
@@ -39,7 +40,8 @@ pub fn mutations() -> Vec<Planted> {
     all().filter(|planted| planted.value.ranges.is_empty()).collect()
 }
 
-/// Returns the bug category (such as replication) whose trials search for a planted bug.
+/// Returns the bug category (such as replication) of a deliberately planted bug. The random test runs of that category
+/// are used to look for the bug.
 pub fn wing_of(mutation: &str) -> Wing {
     all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
 }

@@ -15,8 +15,9 @@ use std::collections::BTreeSet;
 pub struct Search {
     /// The index of the fault profile among the profiles of its bug category.
     pub profile: usize,
-    /// For each independent range of seeds, the number of test runs that the range needed to find the bug. Sorted in
-    /// ascending order. Ranges that have not found the bug are `None` and come last.
+    /// The bug is searched for in several independent ranges of seeds. This array holds the number of test runs that
+    /// each range needed to find the bug, in ascending order. Ranges that have not found the bug are `None` and come
+    /// last.
     pub trials: [Option<u64>; BASES],
     /// Processor time of one trial, in microseconds.
     pub micros: u64,
@@ -120,8 +121,8 @@ impl Museum<'_> {
         for row in self.rows() {
             let Some(search) = &row.search else { continue };
             let within = row.rung.map_or(0, |rung| rung.trials / round(rung.wing));
-            // If a range of seeds has not found the bug yet, it is only known that the range needs more trials than it
-            // has run.
+            // A range of seeds that has not found the bug yet gives only a lower bound. Print it as `> N`, where N is
+            // the number of test runs that the range has had so far.
             let by = search.trials.iter().flatten().count();
             let trials = |first: Option<u64>| first.map_or(format!("> {within}"), |first| first.to_string());
             let half = match search.median() {

@@ -1,5 +1,6 @@
 //! The categories of the bug catalogue: replication, clients, KRaft clusters and transactions. Each category has its
-//! own profiles, relevant rules, releases to search, and counts.
+//! own fault profiles, its own relevant release-dependent rules, its own list of Kafka releases to test, and its own
+//! counts of test runs.
 
 use crate::explore::profile::Profile;
 use crate::scenario::eras::{can_run, with_zookeeper};

@@ -1,15 +1,17 @@
 //! Tests the shrinker's candidates: whether a candidate scenario still fails, and for the same reason.
 //!
-//! The current failing scenario is kept with a fork (a saved simulation state) before each of its steps, both without
-//! and with the fix. A candidate that starts with the same steps is run from the point where it differs.
+//! The shrinker saves the simulation state (a fork) before each step of the current failing scenario. It does so in two
+//! runs: one without the fix for the failure, and one with that fix. If a candidate starts with the same steps, its run
+//! starts from the saved state before the first step that differs.
 //!
 //! A candidate is accepted if
 //!
 //! 1. it is valid, and its run reaches its end: every condition that it waits for is met;
 //! 2. it fails in the same way;
-//! 3. it has the same cause. It must pass with the fix (a rule, or the prevention of a known flaw), and must not have
-//!    more waits that time out with the fix than before. It must still fail with every rule that was introduced before
-//!    the fix. If no fix is known, no rule may fix it, and the last copy of the record must be removed in the same way;
+//! 3. it has the same cause. It must pass with the fix, which is a behaviour of a later Kafka release or the prevention
+//!    of a known Kafka bug. With the fix, no more waits may time out than before. The candidate must still fail with
+//!    each behaviour change that Kafka made before the fix. If no fix is known, no behaviour change may make the
+//!    candidate pass, and the last copy of the lost record must be removed in the same way;
 //! 4. for a liveness failure, it ends with as much time to recover as the original scenario, and with no fault active;
 //! 5. it still fails for every seed in [`Bench::seeds`], so that the scenario does not become less reproducible. In the
 //!    last passes, it must also violate the same properties and lose the same records for each of those seeds.
@@ -33,7 +35,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// A simplified scenario that the shrinker accepted, because it still fails for the same reason.
 #[derive(Clone, Debug)]
 pub struct Tried {
-    /// The steps that were carried out.
+    /// The simplified scenario, reduced to the steps that were actually executed in its run.
     pub realised: Scenario,
     /// The result of running the simplified scenario: the violated properties and the lost records.
     pub verdict: Verdict,
@@ -111,9 +113,10 @@ impl<'a, C: Executor> Bench<'a, C> {
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
         let mut before = later(&case);
-        // A simplified scenario must keep the same cause. So choose the behaviour changes of later releases that must
-        // not make it pass. If the fix consists of several changes or a whole release, all single changes are chosen.
-        // If the fix is one change, only the changes of earlier releases than the fix are chosen.
+        // A simplified scenario must fail for the same cause as the original. To check that, choose behaviour changes
+        // of later Kafka releases with which the scenario must still fail, one change at a time. If the fix for the
+        // failure is a single change, choose the changes from releases older than the fix. If the fix is several
+        // changes or a whole release, choose all changes.
         if let Some(fix) = reason.one_rule() {
             let first = before.iter().position(|change| change.since == fix.since);
             before.truncate(first.unwrap_or(0));
@@ -191,7 +194,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         &self.held.verdict
     }
 
-    /// Returns the JSON paths of the wait steps whose condition is not met when the scenario runs with the fix.
+    /// Returns the JSON paths of the wait steps that time out when the scenario runs with the fix for its failure.
     pub fn unmet_when_mended(&self) -> &BTreeSet<String> {
         &self.held.unmet
     }
@@ -325,9 +328,9 @@ impl<'a, C: Executor> Bench<'a, C> {
         (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
     }
 
-    /// Runs `plan`, and makes it the shrinker's current scenario if it still fails. Returns whether it fails. The run
-    /// is needed even if `plan` only lacks steps that were skipped: removing such steps can also remove clients from
-    /// the scenario, which changes the run.
+    /// Runs `plan`. If the run still fails, makes `plan` the shrinker's current scenario and returns true. The run is
+    /// needed even if `plan` differs from the current scenario only by the removal of steps that were skipped. Removing
+    /// such steps can also remove clients from the scenario, which changes the run.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
         let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };

@@ -216,9 +216,10 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     places
 }
 
-/// Returns variants of a scenario that check fewer `in_force` properties. These are properties that the scenario checks
-/// although the Kafka release does not guarantee them. This shrinker pass must run first. Otherwise the other passes
-/// could shorten the scenario until it violates such a property in every release, simply by ending too early.
+/// Returns variants of a scenario with fewer `in_force` properties. Those are properties that the scenario checks
+/// although the Kafka release does not guarantee them. This shrinker pass must run before the other passes. Otherwise
+/// they could shorten the scenario so much that it violates such a property in every release, only because the run ends
+/// too early.
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();

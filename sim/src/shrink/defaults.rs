@@ -14,15 +14,17 @@ use crate::scenario::words::{Setting, Table};
 use kafka::config::{ConfigKind, DefaultValue, default_of, has_an_effect, names};
 use kafka::era::{Era, Release};
 
-/// A setting that the scenario leaves at its default: for all brokers, or for the client with index `client`.
+/// A setting that the scenario leaves at its default. It is a setting of the client with index `client`, or of all
+/// brokers if `client` is `None`.
 struct Default {
     client: Option<usize>,
     name: &'static str,
     value: &'static str,
 }
 
-/// Returns the scenario with explicit values for the default settings that affect its result in some release. The
-/// result in the failing release is unchanged.
+/// Returns a copy of the scenario in which some settings are set explicitly to their defaults in the failing Kafka
+/// release. These are the settings whose default affects the scenario's result in some other release. The result in the
+/// failing release does not change.
 pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
     let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();

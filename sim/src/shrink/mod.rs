@@ -1,22 +1,22 @@
 //! The shrinker: reduces a failing scenario to the smallest scenario that fails in the same way and for the same
 //! reason.
 //!
-//! 1. [`crate::why::search`] finds the cause: the release-dependent rule that fixes the failure, or a known flaw. Every
-//!    candidate scenario must have the same cause ([`mod@bench`]). It must violate the same property, pass with the
-//!    fix, and still fail with every rule change that is older than the fix. If there is no fix, the last copy of the
-//!    lost record must be removed by the same kind of event.
+//! 1. [`crate::why::search`] finds the cause: either a behaviour that a later Kafka release fixes, or a known Kafka
+//!    bug. Every candidate scenario must have the same cause ([`mod@bench`]). The candidate must violate the same
+//!    property, pass with the fix, and still fail with each behaviour change that is older than the fix. If there is no
+//!    fix, the last copy of the lost record must be removed by the same kind of event.
 //! 2. Large parts are removed first, until nothing changes ([`reduce`]): the steps after the failure, chunks of steps
 //!    ([`steps`]), brokers, topics, partitions, replicas, clients, settings, network and disk options ([`cluster`]),
-//!    records ([`records`]) and waits ([`waits`]). Candidates run leniently, and only the steps that were carried out
-//!    are kept.
+//!    records ([`records`]) and waits ([`waits`]). The run of a candidate skips steps that cannot be carried out, and
+//!    only the steps that were carried out are kept.
 //! 3. Durations are replaced with conditions ([`conditions`]) and node names with roles ([`roles`]), if the scenario
 //!    still fails in the same way and for no fewer seeds.
 //! 4. [`tell`] completes the scenario with a title, remarks from the run's printed event log, and the expected results
 //!    (`verdicts`) for all releases.
 //!
-//! Shrinking is deterministic. Candidates are pure functions of the scenario, and the first one that fails is taken,
-//! however many run in parallel. The budget is counted in tries, so only a wall-clock limit can make two runs stop at
-//! different points.
+//! Shrinking is deterministic. Candidates are pure functions of the scenario, and the first failing candidate in their
+//! order is taken, however many run in parallel. The limit on shrinking is a number of candidates, so only a wall-clock
+//! limit can make two runs stop at different points.
 
 pub mod bench;
 pub mod cluster;

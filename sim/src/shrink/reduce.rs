@@ -38,8 +38,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
         bench.seeds = failing(bench);
         remove_randomness(bench);
         smaller(bench);
-        // Replacing node names with roles (such as "the leader") is the last pass. A role refers to a partition, so
-        // later passes could not remove that partition from the scenario.
+        // Replacing node names with roles (such as "the leader") must be the last pass. A role refers to a partition,
+        // and no pass can remove a partition from the scenario while a role refers to it.
         roles::all(bench);
     });
 }
@@ -87,8 +87,8 @@ fn to_a_fixpoint<'b, C: Executor>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut
     }
 }
 
-/// Switches to seed 0 and no random tie-breaks if the scenario still fails, so that the failure does not depend on
-/// chance.
+/// Tries to change the scenario to use seed 0 and no random tie-breaks, so that its failure does not depend on chance.
+/// The change is kept only if the scenario still fails.
 fn remove_randomness<C: Executor>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
 }

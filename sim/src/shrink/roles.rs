@@ -1,4 +1,5 @@
-//! Shrinker pass that replaces node names with roles: a broker that is killed because it leads becomes "the leader".
+//! Shrinker pass that replaces node names with roles. For example, a step that kills the broker which currently leads a
+//! partition is changed to kill "the leader" of that partition.
 
 use super::Executor;
 use super::bench::Bench;
@@ -28,8 +29,8 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Returns the node that a step acts on, if the step acts on a running node. Only then can a role, such as "the
-/// leader", replace the node's name.
+/// Returns the node that a step acts on, or `None` if the step does not act on a running node. The shrinker can replace
+/// a node's name with a role, such as "the leader", only if the node is running.
 fn role_of(step: &mut Step) -> Option<&mut Role> {
     match step {
         Step::Kill(role)

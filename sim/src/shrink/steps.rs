@@ -1,5 +1,5 @@
-//! Shrinker passes for steps: drop the steps after the failure, chunks of steps (ddmin) and single steps, also inside
-//! triggers, and simplify the rest.
+//! Shrinker passes for the steps of a scenario. They drop the steps after the failure, then chunks of steps (delta
+//! debugging), then single steps, including those nested in `when` steps. They also simplify the remaining steps.
 
 use super::Executor;
 use super::bench::Bench;
@@ -179,7 +179,8 @@ fn fewer_pairs<T: Clone>(from: &[T], to: &[T]) -> Vec<(Vec<T>, Vec<T>)> {
     pairs
 }
 
-/// Returns the variants of a message filter that lack its count or its name.
+/// Returns simpler variants of a message filter: one without its `count` field, and one without its `name` field. A
+/// field that is not set gives no variant.
 fn with_less(messages: &Messages) -> Vec<Messages> {
     let mut all = Vec::new();
     if messages.count.is_some() {

@@ -3,10 +3,11 @@
 //! 1. Records are renamed `m1`, `m2`, ... in the order in which they are sent.
 //! 2. Two remarks for the reader are added: one at the event that decided the failure, and one with the outcome at the
 //!    end. Their text comes from the event log that is printed for the run in the failing release.
-//! 3. The title, the lesson and the reading list are derived from the property and the rule.
-//! 4. The expected results (`verdicts`) are found by running all releases. The releases on both sides of every change
-//!    of result are listed, the failing release first. Defaults that affect the results are made explicit
-//!    ([`super::defaults`]).
+//! 3. The descriptive fields (title, lesson and reading list) are derived from the violated property and from the Kafka
+//!    behaviour that causes the failure.
+//! 4. The expected results (`verdicts`) are found by running the scenario in all releases. The failing release is
+//!    listed first. Wherever two consecutive releases have different results, both are listed. Default settings that
+//!    affect the results are made explicit ([`super::defaults`]).
 //! 5. The expected results are tested with many seeds. A release whose result depends on the seed is left out. The
 //!    failing release is never left out: the scenario's description then says that the failure depends on the seed.
 
@@ -93,7 +94,8 @@ fn with_short_record_names(plan: &Scenario) -> Scenario {
     renamed(plan, &new, &|id| id).unwrap_or_else(|| plan.clone())
 }
 
-/// Removes times, which differ from seed to seed, from a sentence: ` at 5514 ms`, ` at 5018 and 12064 ms`.
+/// Removes times such as ` at 5514 ms` or ` at 5018 and 12064 ms` from a sentence, because they differ from seed to
+/// seed.
 fn without_times(text: &str) -> String {
     let words: Vec<&str> = text.split(' ').collect();
     let is_number = |word: &str| {
@@ -180,8 +182,8 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
     scenario.read = read;
 }
 
-/// Adapts the description of a rule value to follow a colon: `Nothing.` becomes `nothing`, but `LeaderAndIsr ...` keeps
-/// its capital.
+/// Adapts the description of a Kafka behaviour so that it can follow a colon. Removes the final full stop, and
+/// lowercases the first letter unless the first word is a name such as `LeaderAndIsr`.
 fn after_colon(about: &str) -> String {
     let about = about.trim().trim_end_matches('.');
     let first = about.split(' ').next().unwrap_or_default();
@@ -256,9 +258,9 @@ fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec
     told
 }
 
-/// Returns for how many seeds the scenario fails as expected in the failing Kafka release. Also checks the expected
-/// result (in `verdicts`) of each other release, and removes that entry if it is correct for fewer seeds than the
-/// returned number.
+/// Returns the number of seeds with which the scenario fails as expected in the failing Kafka release. Also tests the
+/// scenario's expected results (`verdicts`) for the other releases. An expected result is removed if it is correct for
+/// fewer seeds than the returned number.
 fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,

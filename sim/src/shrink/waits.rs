@@ -1,5 +1,5 @@
-//! Shrinker passes for waits: merge, shorten and round them, or lengthen them if the scenario then fails for more
-//! seeds.
+//! Shrinker passes for the wait steps of a scenario. They merge waits, shorten them and round their durations. They
+//! also lengthen a wait if the scenario then fails for more seeds.
 
 use super::Executor;
 use super::bench::Bench;
@@ -117,9 +117,9 @@ pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Makes the candidate that fails for the most seeds the shrinker's current scenario, and returns whether there was
-/// such a candidate. The candidate must fail for at least as many seeds as the current scenario. If `only_more` is set,
-/// it must fail for more seeds.
+/// Chooses the candidate scenario that fails for the most seeds, and continues shrinking from it. The candidate must
+/// fail for at least as many seeds as the current scenario, or for more seeds if `only_more` is set. Returns whether a
+/// candidate was chosen.
 pub fn best<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

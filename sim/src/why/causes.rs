@@ -1,10 +1,11 @@
-//! Finds the causes of a failing trial: for every violated property, the cause that [`super::search`] finds. A failure
-//! for which no cause is found is *unattributed*.
+//! Finds the causes of a failing random test run, by calling [`super::search`] for every violated property. A failure
+//! for which no cause is found is called *unattributed*.
 //!
 //! The most severe failure is analysed first. Its fix may also prevent other violations. Those count as consequences of
 //! the failure if they are in the same partition, and are analysed separately otherwise. Violations that remain despite
 //! the fix are analysed next, and so on. If no cause is found for the most severe failure, the earliest failure is
-//! analysed instead, because reruns reproduce a late consequence less reliably.
+//! analysed instead. The severe failure may be a late consequence of the earliest one, and reruns reproduce late
+//! consequences less reliably.
 //!
 //! The result is a pure function of the trial: no state is kept from one trial to the next.
 
@@ -84,8 +85,8 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         };
         let fixed = cure.given_to(&base).expect("the fix has already been applied to this test case");
         let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
-        // The most severe failure may still occur with the fix, because a different cause can violate the same property
-        // much later in the run.
+        // `fixed` is the test case with the fix for its most severe failure. That case may still violate the same
+        // property, because a different cause can lead to another violation much later in the run.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
         let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);

@@ -92,7 +92,8 @@ pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
     let rises =
         chances.windows(2).enumerate().map(|(index, pair)| (index + 1, pair[0].percent(), pair[1].percent()));
     let most = rises.filter(|(_, from, to)| to >= &(from + 25));
-    // If several rises in the failure probability are equally large, take the earliest rise.
+    // If the failure probability rises by the same largest amount at several points of the run, take the earliest
+    // point.
     most.min_by_key(|(index, from, to)| (100 - (to - from), *index))
 }
 

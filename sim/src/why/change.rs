@@ -19,7 +19,8 @@ pub struct Change {
     pub to: &'static str,
     /// The KIP or KAFKA issue that changed the behaviour.
     pub source: &'static str,
-    /// The first simulated release after the failing one that has the new value.
+    /// The first simulated Kafka release in which the rule has its new value. Only releases after the one in which the
+    /// test case fails are considered.
     pub since: Release,
 }
 
@@ -49,8 +50,8 @@ impl Change {
         value_of(self.rule, self.to)
     }
 
-    /// Returns the description of the value that the release-dependent rule has in the Kafka release where the test
-    /// case fails.
+    /// Returns the description of the rule's old value, which is its value in the Kafka release where the test case
+    /// fails.
     pub fn value_before(&self) -> RuleValue {
         value_of(self.rule, self.from)
     }

@@ -1,6 +1,8 @@
-//! The test that a fix must pass before its rule or known flaw is named as the cause of a failure.
+//! The test that a candidate fix must pass. Only then is the Kafka behaviour or known bug that the fix removes reported
+//! as the cause of a failure.
 //!
-//! Any change of a rule also changes the timing of a run, so a failure can disappear by accident. Therefore:
+//! Any change of Kafka's behaviour (a release-dependent rule) also changes the timing of a run, so a failure can
+//! disappear by accident. Therefore:
 //!
 //! 1. The two runs, with the fix and without it, are compared event by event. They first differ at the point where the
 //!    changed rule first has an effect. That point comes before the violation, or the fix could not have prevented it.
@@ -30,20 +32,21 @@ const RECURRENCES: usize = 8;
 /// A candidate fix is confirmed only if enough reruns fail without the fix. Each rerun that fails despite the fix
 /// raises the required number by this amount.
 const PENALTY: usize = 4;
-/// A candidate fix is rejected if the failure occurs in more than this many reruns with the fix.
+/// A candidate fix is rejected if more than this number of reruns still fail although the fix is applied.
 const MOST_WITH_FIX: usize = 6;
 /// The minimum number of rounds (pairs of reruns with and without the fix) for every kind of [`Timing`] change.
 const LEAST_ROUNDS: u64 = 3;
-/// Applies to a candidate fix that changes the run from its very start. Such a fix can shift all later events, whatever
-/// the seed. It must be tested in at least this many pairs of reruns with added network jitter ([`Timing::Delays`]).
+/// The minimum number of pairs of reruns with added network jitter ([`Timing::Delays`]) for a candidate fix that
+/// changes the run from its very start. Such a fix needs these reruns because it can shift the times of all later
+/// events, whatever the seed.
 const LEAST_DELAYS: u64 = 8;
 /// If reruns reproduce the failure too rarely, a candidate fix cannot be confirmed. The attempt to confirm the fix may
 /// then be abandoned after this many rounds of reruns.
 const PATIENT_ROUNDS: u64 = 8;
 /// The maximum number of rounds (pairs of reruns with and without the fix) for each kind of [`Timing`] change.
 const MOST_ROUNDS: u64 = 48;
-/// The amounts of jitter that reruns with [`Timing::Delays`] add to every network link, one amount per round. Generated
-/// scenarios use the same amounts.
+/// The amounts of jitter that reruns with [`Timing::Delays`] add to every network link. Each pair of reruns uses one
+/// amount. Randomly generated scenarios use the same amounts of jitter.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
 /// The added network jitter of [`Timing::Delays`] starts this long before the runs with and without the fix diverge.
 const LEAD: Micros = Micros::from_millis(1_000);
@@ -64,7 +67,7 @@ pub(super) enum Timing {
     /// Reruns get much more network jitter, starting shortly before the fix first has an effect. If the fix only makes
     /// a race less likely, the jitter makes the failure occur despite the fix.
     Delays,
-    /// Another seed for the whole run.
+    /// The whole run is repeated from its start with another seed.
     Seed,
 }
 
@@ -85,7 +88,7 @@ pub(crate) struct Support {
     pub same_until: Time,
     /// How many pairs of runs, one with the fix and one without, were compared.
     pub pairs: usize,
-    /// How often the failure recurred without the fix.
+    /// The number of reruns without the candidate fix in which the failure occurred.
     pub without_fix: usize,
     /// How often the failure recurred with the fix.
     pub with_fix: usize,
@@ -108,7 +111,8 @@ struct Pair<'a> {
     before_decision: Forks,
 }
 
-/// Indexes into [`Pair::cases`] and [`Forks`].
+/// `WITHOUT_FIX` and `WITH_FIX` select the run without or with the candidate fix. They are indexes into [`Pair::cases`]
+/// and [`Forks`].
 const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
@@ -197,8 +201,8 @@ impl Search<'_> {
         None
     }
 
-    /// Reruns the test case with the candidate fix, while the metadata updates to one broker are delayed. Returns true
-    /// if the failure occurs in such a rerun, and also occurs when all other known fixes are applied too.
+    /// Reruns the test case with the candidate fix, and delays the metadata updates to one broker in each rerun.
+    /// Returns true if such a rerun has the failure, and still has the failure when all other known fixes are added.
     fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
         let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
         let before_first_step = |case: &Case| {
@@ -219,9 +223,9 @@ impl Search<'_> {
         brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
     }
 
-    /// Saves the simulation states of the runs with and without the fix, just after the last event that both runs have
-    /// in common. If a state cannot be saved there, both are saved before the scenario step during which that event
-    /// occurs. Returns `None` if the runs already differ during cluster startup.
+    /// Saves the simulation states of two runs, one with the candidate fix and one without. The states are saved just
+    /// after the last event that the runs have in common. If that is not possible, both states are saved at the start
+    /// of the scenario step that contains this event. Returns `None` if the runs already differ during cluster startup.
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
@@ -236,8 +240,8 @@ impl Search<'_> {
         both(Keep::Events).or_else(|| both(|_| Keep::Steps))
     }
 
-    /// Returns whether the failure recurs without the fix. The result is cached, because the tests of several fixes
-    /// share these runs.
+    /// Returns whether the failure occurs in a rerun with changed timing and without any fix. The result is cached,
+    /// because the same rerun is needed for each candidate fix.
     fn recurs_without_fix(&self, pair: &Pair<'_>, variation: Variation) -> bool {
         let mut known = self.recurrences.borrow_mut();
         *known.entry(variation).or_insert_with(|| self.recurs(pair, WITHOUT_FIX, variation))

@@ -1,5 +1,5 @@
-//! Fixes for a failing test case: rule values of later releases, prevention of known flaws, or a later release as a
-//! whole.
+//! Fixes for a failing test case. A fix can apply individual behaviours of later Kafka releases, prevent known Kafka
+//! bugs, or upgrade the cluster to a later release.
 
 use super::case::Case;
 use super::change::{Change, overrides};
@@ -87,8 +87,8 @@ impl FixingChanges {
         FixingChanges { rules: rules.to_vec(), ..FixingChanges::default() }
     }
 
-    /// Returns the test case with this fix applied, or `None` if one of the fix's known flaws cannot occur in the test
-    /// case.
+    /// Returns the test case with this fix applied. Returns `None` if the fix prevents a known Kafka bug that cannot
+    /// occur in this test case.
     pub fn given_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
@@ -101,8 +101,8 @@ impl FixingChanges {
         Some(case)
     }
 
-    /// Returns the causes of failure that this fix removes, sorted. Each is a release-dependent behaviour, a release or
-    /// a known flaw.
+    /// Returns the causes of failure that this fix removes, sorted. A cause is a behaviour that a later Kafka release
+    /// changes, a known Kafka bug, or a difference from a later release that no release-dependent rule describes.
     pub fn causes(&self) -> Vec<Cause> {
         let mut causes: Vec<Cause> = self.rules.iter().cloned().map(Cause::Rule).collect();
         if let (Some(release), true) = (self.release, self.rules.is_empty()) {

@@ -1,8 +1,8 @@
-//! What a run must contain before its failure is attributed to a known flaw.
+//! The evidence that a failing run must contain before a known Kafka bug (a known flaw) is reported as its cause.
 //!
-//! Some known flaws are tested by changing the scenario, for example by removing the loss of a page cache or by
-//! lengthening timeouts. Such a change prevents other failures too. So the mechanism of the flaw must also be observed
-//! in the failing run, before the violation.
+//! To test whether a known flaw is the cause, the scenario is sometimes changed so that the flaw cannot occur. For
+//! example, the loss of a page cache is removed, or timeouts are lengthened. Such a change prevents other failures too.
+//! So the mechanism of the flaw must also be observed in the failing run, before the violation.
 
 use super::case::Case;
 use crate::checkers::Violation;
@@ -20,7 +20,7 @@ use kafka::time::Time;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The observation that shows that a known flaw was triggered.
+/// What must be observed in a failing run to show that a known Kafka bug was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evidence {
     /// The flaw is modelled as one value of a release-dependent rule. If the run takes a different course with another
@@ -36,7 +36,7 @@ pub(super) enum Evidence {
     MetadataDirectoryLost,
     /// A request of a transaction was still in the network when that transaction had ended.
     LateRequest,
-    /// Two copies of one transaction marker were in the network together.
+    /// Two copies of the same transaction marker were in flight at the same time.
     RepeatedMarker,
     /// A producer split a batch.
     SplitBatch,
@@ -87,7 +87,7 @@ impl Evidence {
     }
 }
 
-/// The failing run, up to its violation.
+/// A failing run that is searched for evidence of a known Kafka bug. The search ends at the time of the violation.
 struct Run<'a> {
     case: &'a Case,
     until: Time,
@@ -124,8 +124,8 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
         let batch = drop.batch;
         let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
             || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
-        // If a log loses a record, it also loses all later records, or later gets different records at their offsets.
-        // So a loss at or before the missing offset is related to the violation.
+        // A log that loses a record also loses all later records, or afterwards stores different records at their
+        // offsets. So the violation, which reports a missing offset, is related to any loss at or before that offset.
         let is_related = missing.is_none_or(|missing| {
             missing.partition == ghost.partition && batch.base_offset <= missing.offset
         });
@@ -160,8 +160,8 @@ fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> 
 /// the controller just after its restart, and returns whether this loss is evidence of the flaw.
 fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
     let mut committed = Offset::ZERO;
-    // For each controller: the number of its most recently seen process incarnation, and the log end offset of that
-    // process.
+    // Maps each controller to two values, as last observed: the incarnation number of its process, and the end offset
+    // of its metadata log.
     let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
     run.first(|world| {
         world.nodes.controllers().find_map(|(node, name)| {

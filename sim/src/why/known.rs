@@ -1,5 +1,5 @@
-//! Known flaws: design flaws and bugs of Kafka that no release fixes, or that only some KRaft clusters avoid (see
-//! [`End`]).
+//! Known flaws: design flaws and bugs of Kafka that no release fixes. Some of them do not occur in KRaft clusters, or
+//! in newer KRaft clusters (see [`End`]).
 //!
 //! Each entry can change a test case so that the flaw cannot occur. It either sets a release-dependent rule to a value
 //! that no Kafka release has, or edits the scenario. The change must be as small as possible, because it may prevent
@@ -7,8 +7,9 @@
 //! the failing run must contain. [`super::search`] checks that the change prevents the failure, and that the evidence
 //! is present.
 //!
-//! **To add a flaw**, write an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is
-//! nothing to change), and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
+//! **To add a flaw**, write three things. The first is an entry at the end of [`KNOWN`]. The second is a function that
+//! changes a test case to prevent the flaw, and returns `None` if there is nothing to change. The third is a section in
+//! `docs/known-flaws.md` with the evidence from Kafka's source.
 
 use super::case::Case;
 use super::change::{has_quorum, rules_of};
@@ -30,7 +31,7 @@ pub struct Known {
     pub source: &'static str,
     /// A short description of the flaw.
     pub about: &'static str,
-    /// The clusters, if any, that do not have the flaw.
+    /// Which clusters do not have this Kafka bug, for example KRaft clusters.
     pub end: End,
     /// The part of Kafka that has the flaw.
     pub(super) subject: Subject,
@@ -40,14 +41,15 @@ pub struct Known {
     without: fn(&Case) -> Option<Case>,
 }
 
-/// The clusters, if any, that do not have a known flaw.
+/// Says which clusters do not have a known Kafka bug: none, all KRaft clusters, or new KRaft clusters from some release
+/// on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum End {
     /// The newest simulated release still has the flaw.
     Never,
     /// KRaft clusters do not have the flaw.
     KRaft,
-    /// New KRaft clusters do not have the flaw from this release on.
+    /// KRaft clusters that are created with this release or a later one do not have the flaw.
     In(Release),
 }
 
@@ -430,9 +432,9 @@ fn is_controller(role: &Role) -> bool {
     }
 }
 
-/// Prevents a known flaw in the test case by setting a release-dependent rule to a value that no Kafka release has, or
-/// that only an older release has. Returns `None` if the rule already has the value. This change can hide an unrelated
-/// failure only by shifting the timing of the run.
+/// Prevents a known Kafka bug in the test case by overriding a release-dependent rule. The new value is one that no
+/// Kafka release has, or that only an older release has. Returns `None` if the rule already has that value. The
+/// override can hide an unrelated failure too, but only by shifting the timing of the run.
 fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
@@ -462,8 +464,9 @@ fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// Applies only if a step of the test case sets `max.message.bytes`. Limits every producer that has no retries to one
-/// request in flight. As a side effect, this may hide unrelated failures that depend on when those producers send.
+/// Limits each producer that has `retries=0` to one request in flight. Returns `None` unless a step of the test case
+/// sets `max.message.bytes`. As a side effect, this change may hide unrelated failures that depend on when those
+/// producers send.
 fn with_one_in_flight(case: &Case) -> Option<Case> {
     let limits =
         |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
@@ -532,7 +535,8 @@ fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
     settings.0.push((name.to_owned(), Setting(value.to_owned())));
 }
 
-/// Returns whether requests can still time out with these settings, because they do not have the long timeout yet.
+/// Returns whether a request can time out during a run with these settings. That is the case unless
+/// `request.timeout.ms` is already set to the very long value in `LONG_TIMEOUTS`.
 fn can_time_out(settings: &Table<Setting>) -> bool {
     settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != LONG_TIMEOUTS.0)
 }
@@ -575,7 +579,7 @@ fn with_rule_reverted(case: &Case, rule: &str, now: &str, before: &str) -> Optio
     if is_so { with_rule(case, rule, before) } else { None }
 }
 
-/// Replaces each step, including the steps inside triggers, with the steps that `with` returns for it.
+/// Replaces each step, including those nested in `when` steps, with the steps that the callback `with` returns for it.
 fn replace_steps(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<Step>) -> Vec<Step> {
     let mut all = Vec::new();
     for step in steps {

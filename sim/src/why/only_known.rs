@@ -1,8 +1,9 @@
-//! Checks whether a trial fails only because of known flaws ([`super::known`]). A user's test need not fail for those.
+//! Checks whether a random test run fails only because of known Kafka bugs ([`super::known`]). Such a run need not fail
+//! the user's Rust test.
 //!
-//! Finding the causes of a failure ([`super::causes`]) takes many runs. So the test is first rerun once with the
-//! behaviour of the newest Kafka release. If that rerun passes, known flaws cannot be the only cause. The user's test
-//! then fails without further analysis.
+//! Finding the causes of a failure ([`super::causes`]) takes many runs. So the failing run is first repeated once with
+//! the behaviour of the newest Kafka release. If that rerun passes, the known bugs cannot be the only cause. The user's
+//! Rust test then fails without further analysis.
 
 use super::case::Case;
 use super::causes::{Attribution, causes};

@@ -43,8 +43,8 @@ const ROWS: usize = 4;
 const NEEDLESS: usize = 6;
 /// The maximum number of steps that the report lists as needed for the failure.
 const NEEDED: usize = 14;
-/// The report lists behaviour changes of later Kafka releases that were tried in addition to the confirmed fix. This is
-/// the maximum number of changes in one such list.
+/// Besides the confirmed fix, the report lists the other behaviour changes of later Kafka releases with which the
+/// failing scenario was rerun. This is the maximum number of changes in one such list.
 const OTHER_FIXES: usize = 6;
 
 /// Formats the report as text.

@@ -107,8 +107,8 @@ impl Scope {
     pub(super) fn depends_on(self, subject: Subject) -> bool {
         use Subject::{Clients, Coordinators, Electing, Members, Producing, Storing, Transactions};
         match self {
-            // A planted bug is added on purpose to imitate a bug in Trial. No Kafka release has it, so no change of a
-            // Kafka release can be its fix.
+            // A planted bug is deliberately added to the simulator, to imitate a mistake in Trial's own code. No real
+            // Kafka release has such a bug, so no change between Kafka releases can fix it.
             _ if subject == Subject::Planted => false,
             Scope::Quorum => matches!(subject, Electing | Storing),
             Scope::Replication => {

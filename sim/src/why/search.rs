@@ -1,12 +1,16 @@
 //! The search for the cause of a failure. It looks for a fix that makes the failing run pass, and that also prevents
 //! the failure under other timings (`confirm`).
 //!
-//! 1. Only rules and known flaws of the parts of Kafka that the violated property depends on are considered (`scope`).
-//! 2. They are tried in this order: one rule of a later release; several of them; one known flaw ([`super::known`]);
-//!    known flaws and rules together, if two flaws violate one property in one run; a later release as a whole, whose
-//!    messages have fields that a rule may need.
-//! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested
-//!    first: the others change more than what is wrong.
+//! 1. A fix changes release-dependent rules (behaviours of Kafka), or prevents known Kafka bugs (flaws). Only those in
+//!    the parts of Kafka that the violated property depends on are considered (`scope`).
+//! 2. Fixes are tried in this order:
+//!    - one rule with its value from a later release;
+//!    - several such rules;
+//!    - the prevention of one known flaw ([`super::known`]);
+//!    - known flaws and rules together, because two flaws may violate the same property in one run;
+//!    - an upgrade to a later release, because a rule may need message fields that only that release has.
+//! 3. Several fixes may each prevent the failure. The fix that leaves the run unchanged for the longest time is then
+//!    tested first, because the other fixes also change behaviour that is not at fault.
 //! 4. Some properties are checked continuously during the run. Such a property is violated soon after the faults or not
 //!    at all. A rerun is therefore stopped if it has no violation by the time of the original failure plus `AFTERMATH`.
 //!    This saves the idle time at the end, which is most of a run.
@@ -29,8 +33,9 @@ use std::cell::{OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// A candidate fix may consist of several changes. To see whether a change is needed, the failing run is repeated
-/// without that change. This is the number of additional failing seeds for which the run is repeated.
+/// The maximum number of other seeds with the same failure that are collected. They are used when a candidate fix
+/// consists of several changes: to see whether one change is needed, the test case is rerun without that change, with
+/// the original seed and with each of these seeds.
 pub const ALIKE: usize = 3;
 /// How many other seeds are tried in order to find seeds with the same failure.
 pub const NEIGHBOURS: u64 = 16;
@@ -45,8 +50,8 @@ const MOST_TESTED: usize = 3;
 /// the ISR, and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
-/// The maximum time by which the failure may occur later in a rerun than in the original run. A failure after that does
-/// not count as a reproduction.
+/// A rerun counts as reproducing the failure only if it fails at most this long after the time at which the original
+/// run failed.
 const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 
 /// A function that returns the names of a run's failures.
@@ -128,8 +133,9 @@ impl<'a> Search<'a> {
     }
 
     /// Runs a test case until it is clear whether the failure under investigation occurs, and returns the names of the
-    /// run's failures. If `from` is given, the run starts from the saved state in `from` and uses the seed in `from`.
-    /// The run counts as passing if it has not failed by the time of the original failure plus the duration `longer`.
+    /// run's failures. `from` optionally gives a saved simulation state to start from, and a seed to use. The run gets
+    /// until the time of the original failure plus the duration `longer`. If it has not failed by then, it counts as
+    /// passing.
     fn run_until_decided(
         &self,
         case: &Case,
@@ -181,9 +187,9 @@ impl<'a> Search<'a> {
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// Searches the failing run for evidence of a known flaw, and returns a sentence that describes it. Returns `None`
-    /// if there is no evidence. Returns `Some(None)` if the flaw needs no evidence, because it is modelled as a value
-    /// of a release-dependent rule.
+    /// Searches the failing run for evidence that a known Kafka bug was triggered, and returns a sentence that
+    /// describes the evidence. Returns `None` if there is no evidence. Returns `Some(None)` if the bug needs no
+    /// evidence, which is the case for bugs that are modelled as a value of a release-dependent rule.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         match known.evidence {
             Evidence::Decision => Some(None),
@@ -253,9 +259,9 @@ impl<'a> Search<'a> {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
         }
-        // A behaviour change that only makes a client faster or slower can hide a transaction bug for every seed. The
-        // reason is that the client's speed decides whether a delayed request arrives during a later transaction, and
-        // corrupts that transaction.
+        // A behaviour change that only makes a client faster or slower can hide a transaction bug for every seed. Such
+        // a bug occurs when a delayed request arrives during a later transaction and corrupts it, and the client's
+        // speed decides whether that happens.
         if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
@@ -339,9 +345,10 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// Finds every behaviour change of a later Kafka release that makes the failing run pass on its own. Returns them
-    /// in release order. The callback `with` adds further fixes to each attempt. To save runs, changes are first
-    /// applied in groups. If the run still fails with a whole group, its changes are not tried one by one.
+    /// Finds every behaviour change of a later Kafka release that is enough, on its own, to make the failing run pass.
+    /// Returns these changes in release order. The callback `with` adds further fixes to each attempt. To save runs,
+    /// changes are first applied in groups. If the run still fails with a whole group, the changes of that group are
+    /// not tried one by one.
     fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
@@ -356,9 +363,9 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Chooses one of several candidate fixes that all make the failing run pass. Only fixes that are confirmed by
-    /// reruns with different timing qualify. Among those, returns the fix that leaves the run unchanged for the longest
-    /// time.
+    /// Chooses one of several candidate fixes, each of which makes the failing run pass. A fix qualifies only if it
+    /// also prevents the failure in reruns with different timing. Of the qualifying fixes, returns the one with which
+    /// the run stays identical to the failing run for the longest time.
     fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
             |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
@@ -366,10 +373,9 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// Looks for a simpler explanation than `several`, which is a fix that needs several behaviour changes. The simpler
-    /// explanation is a Kafka release that already prevents the failure, although it is older than the newest of those
-    /// changes. This can happen if a behaviour of that release takes effect only with the message versions of that
-    /// release.
+    /// `several` is a fix that needs several behaviour changes. This function looks for a simpler fix: an upgrade to a
+    /// Kafka release that is older than the newest of those changes. Such an upgrade can be enough if a behaviour of
+    /// that release takes effect only together with the release's new message versions.
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
@@ -390,9 +396,9 @@ impl<'a> Search<'a> {
         if few != cure && self.is_confirmed(&few) {
             return Some(few);
         }
-        // The first attempt to drop unneeded changes from the fix tested only a few seeds. That attempt either dropped
-        // nothing, or dropped a change that is needed. Start again from the full fix, and confirm each removal with
-        // reruns under different timing.
+        // The code above tried to drop unneeded changes from the fix, but tested only a few seeds. It either dropped
+        // nothing, or dropped a change that is needed. Start again from the full fix, and check each removal by
+        // rerunning the test case with different timing.
         self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 

@@ -4,16 +4,16 @@
 //! The slice is built backwards from the violation, and contains:
 //!
 //! 1. the event at which the violation was detected, and the event that removed the last copy of the affected record,
-//!    each with the release-dependent rule that decided it;
-//! 2. the guarantee that was given: the record's append and its acknowledgement;
+//!    each with the release-dependent Kafka behaviour (rule) that led to the event;
+//! 2. the append of the record, and the acknowledgement that guaranteed its durability;
 //! 3. the chain of causes of each of these events (every event records the message, command or timer that caused it),
 //!    limited to lines that are printed at the `story` level of detail;
 //! 4. the steps of the scenario without which the run does not fail ([`super::otherwise`]), if they are faults;
 //! 5. the last changes of the partition, the quorum, the group or the transaction (`related`);
 //! 6. for a record in a transaction, its append and the markers before and after it.
 //!
-//! Further violations of the same property are counted. Everything else is left out. If the slice is still too long,
-//! its least informative lines are dropped.
+//! Further violations of the same property are only counted, not listed. All other events are left out. If the slice is
+//! still too long, its least informative lines are dropped.
 
 use super::case::{Case, era_of};
 use super::failure::Failure;
@@ -39,8 +39,8 @@ const ROUTINE: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "
 /// The kinds of recorded events that report a change of a partition's leader.
 const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
 
-/// If the explanation of a failure is too long, it keeps only the last scenario steps. This is the number of steps that
-/// it keeps.
+/// The number of scenario steps that are kept when the explanation of a failure is too long. The last steps are the
+/// ones that are kept.
 const MOST_STEPS: usize = 10;
 
 /// The maximum number of lines in the list of events that led to a failure.
@@ -210,7 +210,8 @@ fn events(
         *known = part.min(*known);
     };
     let mut roots: BTreeSet<EventId> = way.iter().map(|violation| violation.event).collect();
-    // Only the record's first append and first acknowledgement are included.
+    // The explanation of the failure includes only the first append and the first acknowledgement of the affected
+    // record.
     let (mut appended, mut acked) = (false, false);
     let mut untold = way.clone();
     for (index, entry) in entries.iter().enumerate() {

@@ -33,8 +33,8 @@ pub(super) fn set_broker(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<(
     Some(())
 }
 
-/// Formats the cluster with one feature (such as `metadata.version`) set one level below the default of the Kafka
-/// release. An operator later upgrades that feature.
+/// Starts the cluster with one feature (such as `metadata.version`) one level below the default of the Kafka release.
+/// An operator later upgrades that feature.
 pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_quorum())?;
     let modelled = [MetadataVersion::FEATURE_NAME, ELR_FEATURE, "transaction.version"];

@@ -44,8 +44,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     const NEW: &str = "consumer-7";
     default_of(ConfigKind::Consumer, plan.era, INSTANCE)?;
     let (old, own_topics) = plan.member(draw)?;
-    // Use either the topics of the replaced member or all topics. The last member of the group subscribes to all
-    // topics.
+    // The new process subscribes either to the topics of the member that it replaces, or to all topics. The list of all
+    // topics is taken from the group's last member, which always subscribes to all of them.
     let topics = if draw.one_in(4, 2) { own_topics } else { plan.shape.members.last()?.1.clone() };
     let spec = plan.client(&old);
     replace(&mut spec.settings, INSTANCE, "replaced");

@@ -53,7 +53,7 @@ pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opti
     Some(())
 }
 
-/// A reassignment to another broker is cancelled, at once or a moment later.
+/// Reassigns a partition so that another broker gets a replica, and cancels the reassignment at once or a moment later.
 pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::AlterPartitionReassignments, 0))?;
     let (of, replicas) = plan.partition(draw, 3);

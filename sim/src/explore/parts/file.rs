@@ -1,6 +1,8 @@
-//! The result file of a finished part of a search. It is JSON, readable only by the build of Trial that wrote it.
+//! The result file that one process writes when it has finished its part of a split `trial explore` run. The file is
+//! JSON, and only the build of Trial that wrote it can read it.
 //!
-//! The file name does not end in `.json`, so that `trial run FOLDER` runs only the failing plans in the same folder.
+//! The file name does not end in `.json`. The same folder holds the scenario files of failing runs, and `trial run
+//! FOLDER` must run only those.
 
 use super::place::{MOST_PARTS, Part};
 use super::search::{BUILD, Search};

@@ -40,7 +40,7 @@ const SCHEDULERS: [Scheduler; 3] = [
 ];
 
 impl Part {
-    /// The only part of a `trial explore` run that is not split.
+    /// The value for a `trial explore` run that is not split across processes: part 1 of 1.
     pub const WHOLE: Part = Part { number: 1, of: 1 };
 
     /// Parses `3/100` or `auto/100`. For `auto`, the part number comes from a scheduler variable in `environment`.

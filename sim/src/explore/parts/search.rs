@@ -20,7 +20,8 @@ pub struct Search {
     profile: String,
     rules: Vec<(String, String)>,
     properties: Vec<String>,
-    /// The name of the `--cluster` file, which may differ between machines, and the cluster defined in it.
+    /// The name of the `--cluster` file, and the cluster that the file defines. The name may differ between the
+    /// machines that run the parts of a split `trial explore` run.
     cluster: Option<(String, Value)>,
     set: Vec<(String, String)>,
     /// The seed of the first trial.
