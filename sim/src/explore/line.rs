@@ -357,6 +357,6 @@ mod tests {
             read(&words("era=2.8.0 profile=elections seed=1 version=0.0.9 plan=0000000000000001")).unwrap();
         assert!(asked.check_plan(1).is_ok());
         let said = asked.check_plan(2).unwrap_err().to_string();
-        assert!(said.contains("0000000000000001") && said.contains("version 0.0.9"), "{said}");
+        assert!(said.contains("0000000000000001") && said.contains("printed by Trial 0.0.9"), "{said}");
     }
 }

@@ -304,7 +304,7 @@ fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
     let has = |is: &dyn Fn(&str) -> bool| cells.iter().any(|cell| is(cell));
     let mut marks = Vec::new();
     if has(&|cell| cell.starts_with('#')) {
-        marks.push("#12 is the record at offset 12 (the scenario gives it no name)");
+        marks.push("#12 is the unnamed record at offset 12");
     }
     if has(&|cell| cell == LAST_STABLE) {
         marks.push("~ is the last stable offset: read_committed consumers stop there");

@@ -410,7 +410,8 @@ fn every_about_line_fits_the_width_of_a_story() {
 }
 
 /// The story of a run (the list of events that `trial run` prints) must be short enough to read easily. The limit on
-/// the number of lines includes the other lines that `trial run` prints before and after the story.
+/// the number of lines includes the other lines that `trial run` prints before and after the story, but not the
+/// set-up paragraph, whose length depends only on the settings in the scenario file.
 #[test]
 fn every_story_fits_150_lines_and_120_columns() {
     const LINES: usize = 150;
@@ -428,8 +429,12 @@ fn every_story_fits_150_lines_and_120_columns() {
         let table = name.trim_end_matches("snap").to_owned() + "eras.snap";
         let eras = |text: &str| body(text).iter().filter(|line| line.starts_with(char::is_numeric)).count();
         let around = snapshots.iter().find(|(name, _)| *name == table).map_or(0, |(_, text)| 4 + eras(text));
-        if lines.len() + around > LINES {
-            found.push(format!("{name}: {} lines, of which {around} around it", lines.len() + around));
+        let from_set_up = lines.iter().skip_while(|line| !line.trim_start().starts_with("set-up:"));
+        let set_up =
+            from_set_up.take_while(|line| line.starts_with(' ') && !line.contains(" ends differently"));
+        let count = lines.len() - set_up.count() + around;
+        if count > LINES {
+            found.push(format!("{name}: {count} lines, of which {around} around it"));
         }
     }
     nothing(found, "stories that are too long or too wide");
