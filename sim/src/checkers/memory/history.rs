@@ -5,7 +5,7 @@
 
 use super::deleted_topics::DeletedTopics;
 pub use super::ghost::{
-    Committed, CommittedLog, Declared, Deletion, Drop, Link, Log, Read, Seen, StateChange, StateSeen,
+    Committed, CommittedLog, Declared, Deletion, Drop, Ghost, Link, Log, Read, Seen, StateChange, StateSeen,
     duplicate, find, first_disagreement, goes_on_alike, holding,
 };
 use super::seen::share_log;
