@@ -47,6 +47,11 @@
 //! assert_eq!(once.hash, again.hash);
 //! ```
 
+#![cfg_attr(
+    not(feature = "cli"),
+    allow(dead_code, reason = "some private items serve only the command line")
+)]
+
 mod builtin;
 pub mod checkers;
 #[cfg(feature = "cli")]
