@@ -214,8 +214,9 @@ impl ExploreCheck {
         // the shrunk scenario must keep the first failure instead.
         let asked = named.first().filter(|_| !question.properties.is_empty()).cloned();
         let Question { era, profile, .. } = question;
+        // Tests of users match the words "fails by", as the example crate does.
         let mut heading =
-            format!("trial {} of profile {profile} in {era} fails: {}", summary.trials, fails_by.join(", "));
+            format!("trial {} of {profile} in {era} fails by {}", summary.trials, fails_by.join(", "));
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
             Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
