@@ -164,7 +164,7 @@ test("a scenario runs in every release and can be shrunk", async () => {
   await page.locator(".hash").waitFor({ timeout: 60_000 });
   await page.getByLabel("Kafka").selectOption("");
   await page.getByRole("button", { name: "Shrink" }).click();
-  await page.getByText(/steps, \d+ before/).waitFor({ timeout: 120_000 });
+  await page.getByText(/shrunk to \d+ steps from \d+/).waitFor({ timeout: 120_000 });
   assert.match(await run(page), /^[0-9a-f]{16}$/);
   await page.close();
 });
