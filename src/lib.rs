@@ -56,6 +56,7 @@ pub mod partition_map;
 pub mod phases;
 pub mod producer;
 pub mod quorum;
+mod quota;
 pub mod raft;
 pub mod rules;
 #[cfg(test)]

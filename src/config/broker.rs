@@ -5,7 +5,8 @@
 
 use super::values::{Values, settings};
 use super::{
-    CleanerConfig, ConfigError, ConfigKind, LogDirsConfig, QuorumTimeouts, TopicConfig, TransactionConfig,
+    CleanerConfig, ConfigError, ConfigKind, LogDirsConfig, QuorumTimeouts, QuotaConfig, TopicConfig,
+    TransactionConfig,
 };
 use crate::era::Era;
 use crate::ids::BrokerId;
@@ -137,6 +138,8 @@ pub struct BrokerConfig {
     pub log_dirs: LogDirsConfig,
     /// The settings of the log cleaner.
     pub cleaner: CleanerConfig,
+    /// The settings of quotas.
+    pub quotas: QuotaConfig,
     /// The defaults for topic settings that a topic does not override.
     pub topic_defaults: TopicConfig,
     /// The broker's defaults for topic settings as the bug KAFKA-17584 computes them: ignoring synonyms such as
@@ -211,6 +214,7 @@ settings! {
         transactions: TransactionConfig::of_broker(values)?,
         log_dirs: LogDirsConfig::of_broker(values)?,
         cleaner: CleanerConfig::of_broker(values)?,
+        quotas: QuotaConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),
     }
@@ -228,6 +232,7 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
         .chain(super::cleaner::CLEANER_SETTINGS)
         .chain(LogDirsConfig::SETTINGS)
         .chain(super::quorum::QUORUM_SETTINGS)
+        .chain(super::quota::QUOTA_SETTINGS)
         .chain(super::transaction::TRANSACTION_SETTINGS)
         .chain(super::topic::TOPIC_DEFAULT_SETTINGS)
         .copied()

@@ -381,6 +381,7 @@ rules! {
     expired_isr_write: expired_isr_write::ExpiredIsrWrite,
     directory_flush: directory_flush::DirectoryFlush,
     clean_marker: clean_marker::CleanMarker,
+    rate_samples: rate_samples::RateSamples,
     retention_bound: retention_bound::RetentionBound,
     retention_order: retention_order::RetentionOrder,
     log_size: log_size::LogSize,

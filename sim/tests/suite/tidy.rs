@@ -150,7 +150,7 @@ const CORE_LAYERS: &[&[&str]] = &[
         "log",
         "metadata",
     ],
-    &["note"],
+    &["note", "quota"],
     &["node"],
     &["client"],
     &["zookeeper"],

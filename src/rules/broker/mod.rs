@@ -17,6 +17,7 @@ pub mod metadata_replicas;
 pub mod missing_producer_ids;
 pub mod producer_id_source;
 pub mod producer_snapshot;
+pub mod rate_samples;
 pub mod recovered_epochs;
 pub mod recovered_point;
 pub mod rolled_producers;

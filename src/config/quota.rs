@@ -1,0 +1,52 @@
+//! The broker settings for quotas (`QuotaConfig`).
+
+use super::ConfigError;
+use super::values::{Values, settings};
+use crate::time::Micros;
+
+/// The samples over which a quota measures a rate.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct QuotaWindow {
+    /// The number of samples, such as `quota.window.num`. It is at least 1.
+    pub samples: u32,
+    /// The length of one sample, such as `quota.window.size.seconds`. It is at least one second.
+    pub sample: Micros,
+}
+
+impl QuotaWindow {
+    /// Creates a window of `samples` samples, each of the length `sample`.
+    pub const fn new(samples: u32, sample: Micros) -> QuotaWindow {
+        QuotaWindow { samples, sample }
+    }
+}
+
+/// The settings of a broker's quotas.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct QuotaConfig {
+    /// The broker setting `quota.window.num`.
+    pub samples: u32,
+    /// The broker setting `quota.window.size.seconds`.
+    pub sample: Micros,
+}
+
+settings! {
+    QUOTA_SETTINGS, fn read(values) -> QuotaConfig {
+        samples: number("quota.window.num") else 11,
+        sample: span("quota.window.size.seconds") else Micros::from_millis(1000),
+        ..
+    }
+}
+
+impl QuotaConfig {
+    /// Reads the quota settings from the settings of a broker.
+    pub(super) fn of_broker(values: &Values<'_>) -> Result<QuotaConfig, ConfigError> {
+        read(values)
+    }
+
+    /// Returns the samples over which client quotas are measured.
+    pub fn client_window(&self) -> QuotaWindow {
+        QuotaWindow::new(self.samples, self.sample)
+    }
+}

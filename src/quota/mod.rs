@@ -1,0 +1,5 @@
+//! The rate measurement that client quotas and replication throttles share.
+
+mod rate;
+
+pub(crate) use rate::Rate;
