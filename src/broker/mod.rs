@@ -44,7 +44,7 @@ use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId, Offset, TopicPartiti
 use crate::log::partition_log::PartitionLog;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, EpochQuestion};
-use crate::messages::{Request, Response};
+use crate::messages::{ApiKey, Request, Response};
 use crate::metadata::image::MetadataImage;
 use crate::node::{Channel, ChannelEvent, Command, Disconnected, Env, Input, Node};
 use crate::quorum::QuorumController;
@@ -164,6 +164,26 @@ impl Broker {
     /// have been replicated.
     pub fn has_completable_produce(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_completable_produce(partition)
+    }
+
+    /// Returns the metric `PurgatorySize` of the Produce or Fetch purgatory, and `None` for any other API. A request
+    /// counts once for each partition that it watches, and also after its completion until it is purged.
+    pub fn purgatory_size(&self, api: ApiKey) -> Option<usize> {
+        match api {
+            ApiKey::Produce => Some(self.data.replicas.produces.watch_entries()),
+            ApiKey::Fetch => Some(self.data.replicas.fetches.watch_entries()),
+            _ => None,
+        }
+    }
+
+    /// Returns the metric `NumDelayedOperations` of the Produce or Fetch purgatory, and `None` for any other API. The
+    /// metric is the number of requests that are waiting.
+    pub fn delayed_operations(&self, api: ApiKey) -> Option<usize> {
+        match api {
+            ApiKey::Produce => Some(self.data.replicas.produces.delayed()),
+            ApiKey::Fetch => Some(self.data.replicas.fetches.delayed()),
+            _ => None,
+        }
     }
 
     /// Deprecated alias of the method `has_completable_produce`.

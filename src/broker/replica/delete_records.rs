@@ -91,7 +91,7 @@ impl ReplicaManager {
         }
         let delayed = DelayedDeleteRecords { reply_to, partitions };
         if delayed.partitions.iter().any(|status| status.waits) {
-            self.deletes.park(delayed, env.now + request.timeout);
+            self.deletes.park_for(delayed, env.now, request.timeout);
         } else {
             self.complete_delete(delayed, env);
         }

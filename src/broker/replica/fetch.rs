@@ -181,8 +181,8 @@ impl ReplicaManager {
     }
 
     fn park(&mut self, fetch: DelayedFetch, env: &Env<'_>) {
-        let deadline = env.now + fetch.request.max_wait;
-        self.fetches.park(fetch, deadline);
+        let max_wait = fetch.request.max_wait;
+        self.fetches.park_for(fetch, env.now, max_wait);
     }
 
     /// Returns whether no partition of an incremental fetch has anything new to return.
@@ -199,6 +199,7 @@ impl ReplicaManager {
                 self.complete_fetch(&fetch, env);
             }
         }
+        self.fetches.purge_completed(tp);
     }
 
     /// Responds to a fetch with the data that is available now.

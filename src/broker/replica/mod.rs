@@ -24,5 +24,6 @@ pub mod replica_manager;
 mod replica_tests;
 mod retention;
 mod roles;
+mod timing_wheel;
 mod topic_ids;
 pub mod view;

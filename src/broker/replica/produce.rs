@@ -207,7 +207,7 @@ impl ReplicaManager {
         if at_once || self.is_satisfied(&mut produce, None) {
             self.complete_produce(produce, env);
         } else {
-            self.produces.park(produce, env.now + timeout);
+            self.produces.park_for(produce, env.now, timeout);
         }
     }
 
@@ -366,6 +366,7 @@ impl ReplicaManager {
                 self.complete_produce(produce, env);
             }
         }
+        self.produces.purge_completed(tp);
     }
 
     /// Returns whether a Produce request for this partition is still waiting in the purgatory, although the high

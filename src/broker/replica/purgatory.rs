@@ -2,14 +2,17 @@
 //!
 //! 1. A request is parked with the partitions that it watches and the deadline at which it expires.
 //! 2. Code that changes a partition checks only the requests that watch it, and removes those that are complete.
-//! 3. [`Purgatory::pop_due`] removes expired requests.
+//! 3. [`Purgatory::pop_due`] removes expired requests. The deadlines are in a timing wheel, the [`SystemTimer`].
 //!
-//! A removed request stops watching all its partitions. Kafka instead purges the other watch lists periodically, which
-//! has the same visible behaviour. As an optimization, the watch list of a fetch session is kept for its next request.
+//! A removed request stops watching all its partitions. Kafka instead leaves it in a partition's watch list until that
+//! list is next checked or all lists are purged. Only the metric `PurgatorySize` shows the difference, so such entries
+//! are only counted. As an optimization, the watch list of a fetch session is kept for its next request.
+
+pub use super::timing_wheel::SystemTimer;
 
 use crate::ids::TopicPartition;
 use crate::partition_map::PartitionMap;
-use crate::time::Time;
+use crate::time::{Micros, Time};
 use std::sync::Arc;
 
 /// The id of a request in a purgatory.
@@ -34,7 +37,7 @@ pub trait Delayed {
 pub struct Purgatory<T> {
     parked: Vec<Option<(T, WatcherId)>>,
     free: Vec<OperationId>,
-    watchers: PartitionMap<Vec<WatcherId>>,
+    watchers: PartitionMap<WatchList>,
     /// The `Watcher` objects, indexed by id. A watcher links a delayed request to the partitions that it waits on. The
     /// watcher of a fetch session is kept for the session's next request.
     watcher_slots: Vec<Watcher>,
@@ -42,9 +45,33 @@ pub struct Purgatory<T> {
     vacant: Vec<WatcherId>,
     /// The number of requests that have ever entered this purgatory.
     count: u64,
-    /// The deadline of each request, by id. `Time::NEVER` for an unused id.
-    deadlines: Vec<Time>,
-    earliest: Time,
+    /// The number of requests that have completed or expired since all watch lists were last purged.
+    completed_since_purge: u32,
+    /// The deadline of each request, by id.
+    timer: SystemTimer,
+}
+
+/// The number of completed requests above which all watch lists are purged: the default of
+/// `fetch.purgatory.purge.interval.requests` and `producer.purgatory.purge.interval.requests`.
+const PURGE_INTERVAL: u32 = 1000;
+
+/// The watchers of one partition.
+#[derive(Clone, Default, Debug)]
+struct WatchList {
+    /// Each watcher, with the value that its `completed` had when this list was last purged.
+    entries: Vec<(WatcherId, u32)>,
+    /// The number of completed requests that have not been purged from this list, and whose watchers were released.
+    released: u32,
+}
+
+impl WatchList {
+    /// Stops counting the requests that have completed so far as entries of this list.
+    fn purge(&mut self, watcher_slots: &[Watcher]) {
+        self.released = 0;
+        for (watcher_id, purged) in &mut self.entries {
+            *purged = watcher_slots[*watcher_id as usize].completed;
+        }
+    }
 }
 
 /// The index of a `Watcher`, which links a delayed request in the purgatory to the partitions that it waits on.
@@ -58,6 +85,8 @@ struct Watcher {
     /// request uses the watcher, for example between two requests of a fetch session.
     parked: Option<(u64, OperationId)>,
     standing: Option<Arc<[TopicPartition]>>,
+    /// The number of requests that have used this watcher and have completed or expired. The number wraps around.
+    completed: u32,
 }
 
 /// The maximum number of fetch sessions whose partition watch list (`Watcher`) the purgatory keeps between two
@@ -74,8 +103,8 @@ impl<T> Default for Purgatory<T> {
             free_watchers: Vec::new(),
             vacant: Vec::new(),
             count: 0,
-            deadlines: Vec::new(),
-            earliest: Time::NEVER,
+            completed_since_purge: 0,
+            timer: SystemTimer::new(Time::ZERO),
         }
     }
 }
@@ -85,16 +114,20 @@ impl<T: Delayed> Purgatory<T> {
     pub fn park(&mut self, operation: T, deadline: Time) -> OperationId {
         let id = self.free.pop().unwrap_or_else(|| {
             self.parked.push(None);
-            self.deadlines.push(Time::NEVER);
             OperationId(self.parked.len() as u32 - 1)
         });
         let watcher_id = self.watcher_for(&operation);
         self.watcher_slots[watcher_id as usize].parked = Some((self.count, id));
         self.count += 1;
-        self.deadlines[id.0 as usize] = deadline;
-        self.earliest = self.earliest.min(deadline);
+        self.timer.add(id.0, deadline);
         self.parked[id.0 as usize] = Some((operation, watcher_id));
         id
+    }
+
+    /// Advances the timer to `now`, and adds a request that expires after `timeout`.
+    pub(super) fn park_for(&mut self, operation: T, now: Time, timeout: Micros) -> OperationId {
+        self.timer.advance_clock(now);
+        self.park(operation, now + timeout)
     }
 
     /// Returns the id of a `Watcher`, which links a delayed request to the partitions that it waits on. Reuses the
@@ -113,11 +146,12 @@ impl<T: Delayed> Purgatory<T> {
             self.watcher_slots.len() as WatcherId - 1
         });
         self.watcher_slots[watcher_id as usize].standing = standing.cloned();
+        let entry = (watcher_id, self.watcher_slots[watcher_id as usize].completed);
         for partition in operation.watched() {
-            let watchers = self.watchers.get_or_insert_with(partition, Vec::new);
+            let watchers = &mut self.watchers.get_or_insert_with(partition, WatchList::default).entries;
             // Add the request to the partition's watch list only once, even if the request names the partition twice.
-            if watchers.last() != Some(&watcher_id) {
-                watchers.push(watcher_id);
+            if watchers.last() != Some(&entry) {
+                watchers.push(entry);
             }
         }
         watcher_id
@@ -125,9 +159,9 @@ impl<T: Delayed> Purgatory<T> {
 
     /// The requests that watch `partition`, oldest first.
     pub fn watching(&self, partition: TopicPartition) -> impl Iterator<Item = OperationId> + use<T> {
-        let watcher_slots = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
+        let entries = self.watchers.get(partition).map_or(&[][..], |list| &list.entries);
         let parked =
-            watcher_slots.iter().filter_map(|watcher_id| self.watcher_slots[*watcher_id as usize].parked);
+            entries.iter().filter_map(|(watcher_id, _)| self.watcher_slots[*watcher_id as usize].parked);
         let mut parked: Vec<(u64, OperationId)> = parked.collect();
         parked.sort_unstable();
         parked.into_iter().map(|(_, id)| id)
@@ -142,8 +176,32 @@ impl<T: Delayed> Purgatory<T> {
     /// Whether any request watches `partition`.
     #[inline]
     pub fn is_watched(&self, partition: TopicPartition) -> bool {
-        let watcher_slots = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
-        watcher_slots.iter().any(|watcher_id| self.watcher_slots[*watcher_id as usize].parked.is_some())
+        let entries = self.watchers.get(partition).map_or(&[][..], |list| &list.entries);
+        entries.iter().any(|(watcher_id, _)| self.watcher_slots[*watcher_id as usize].parked.is_some())
+    }
+
+    /// Purges the completed requests from a partition's watch list, as Kafka does whenever it checks that list.
+    #[inline]
+    pub(super) fn purge_completed(&mut self, partition: TopicPartition) {
+        if let Some(list) = self.watchers.get_mut(partition) {
+            list.purge(&self.watcher_slots);
+        }
+    }
+
+    /// Returns the number of entries in all watch lists, including completed requests that have not been purged.
+    pub(in crate::broker) fn watch_entries(&self) -> usize {
+        let of_watcher = |(watcher_id, purged): &(WatcherId, u32)| {
+            let watcher = &self.watcher_slots[*watcher_id as usize];
+            watcher.completed.wrapping_sub(*purged) as usize + usize::from(watcher.parked.is_some())
+        };
+        let of_list =
+            |list: &WatchList| list.released as usize + list.entries.iter().map(of_watcher).sum::<usize>();
+        self.watchers.values().map(of_list).sum()
+    }
+
+    /// Returns the number of requests that are waiting.
+    pub(in crate::broker) fn delayed(&self) -> usize {
+        self.timer.size()
     }
 
     /// Returns the delayed request with this id.
@@ -159,14 +217,22 @@ impl<T: Delayed> Purgatory<T> {
 
     /// Removes a request from the purgatory and returns it.
     pub fn take(&mut self, id: OperationId) -> T {
-        let deadline = std::mem::replace(&mut self.deadlines[id.0 as usize], Time::NEVER);
-        if deadline == self.earliest {
-            self.earliest = self.deadlines.iter().copied().min().unwrap_or(Time::NEVER);
-        }
+        self.timer.cancel(id.0);
+        self.remove(id)
+    }
+
+    /// Removes and returns a request that is no longer in the timer.
+    fn remove(&mut self, id: OperationId) -> T {
         let (operation, watcher_id) =
             self.parked[id.0 as usize].take().expect("the request is in the purgatory");
         self.free.push(id);
         self.detach(watcher_id, &operation);
+        self.completed_since_purge += 1;
+        // Kafka's reaper thread makes this check, up to 200 ms later.
+        if self.completed_since_purge > PURGE_INTERVAL {
+            self.completed_since_purge = 0;
+            self.watchers.values_mut().for_each(|list| list.purge(&self.watcher_slots));
+        }
         operation
     }
 
@@ -175,6 +241,7 @@ impl<T: Delayed> Purgatory<T> {
     fn detach(&mut self, watcher_id: WatcherId, operation: &T) {
         let watcher = &mut self.watcher_slots[watcher_id as usize];
         watcher.parked = None;
+        watcher.completed = watcher.completed.wrapping_add(1);
         if watcher.standing.is_none() {
             return self.release(watcher_id, operation.watched());
         }
@@ -188,9 +255,13 @@ impl<T: Delayed> Purgatory<T> {
     }
 
     fn release(&mut self, watcher_id: WatcherId, watched: impl Iterator<Item = TopicPartition>) {
+        let completed = self.watcher_slots[watcher_id as usize].completed;
         for partition in watched {
-            if let Some(watchers) = self.watchers.get_mut(partition) {
-                watchers.retain(|watcher| *watcher != watcher_id);
+            if let Some(list) = self.watchers.get_mut(partition)
+                && let Some(place) = list.entries.iter().position(|(watcher, _)| *watcher == watcher_id)
+            {
+                let (_, purged) = list.entries.swap_remove(place);
+                list.released += completed.wrapping_sub(purged);
             }
         }
         self.free_watchers.push(watcher_id);
@@ -198,17 +269,14 @@ impl<T: Delayed> Purgatory<T> {
 
     /// Returns the earliest deadline of any request in the purgatory.
     pub fn deadline(&self) -> Option<Time> {
-        (self.earliest != Time::NEVER).then_some(self.earliest)
+        self.timer.deadline()
     }
 
     /// Removes and returns one expired request: that with the earliest deadline, and among equals the lowest id.
     #[inline]
     pub fn pop_due(&mut self, now: Time) -> Option<T> {
-        if self.earliest > now || self.earliest == Time::NEVER {
-            return None;
-        }
-        let place = self.deadlines.iter().position(|deadline| *deadline == self.earliest)?;
-        Some(self.take(OperationId(place as u32)))
+        let task = self.timer.pop_due(now)?;
+        Some(self.remove(OperationId(task)))
     }
 }
 
@@ -257,6 +325,29 @@ mod tests {
     }
 
     #[test]
+    fn a_completed_request_counts_as_a_watch_entry_until_it_is_purged() {
+        let [a, b] = ["a", "b"].map(|topic| TopicPartition::new(topic, 0));
+        for standing in [None, Some(Arc::from([a, b]))] {
+            let request = Request("request", vec![a, b], standing);
+            let mut purgatory = Purgatory::default();
+            let id = purgatory.park(request.clone(), Time(1));
+            assert_eq!((purgatory.watch_entries(), purgatory.delayed()), (2, 1));
+            purgatory.take(id);
+            purgatory.purge_completed(a);
+            assert_eq!((purgatory.watch_entries(), purgatory.delayed()), (1, 0));
+            for _ in 1..PURGE_INTERVAL {
+                purgatory.park(request.clone(), Time(1));
+                purgatory.pop_due(Time(1));
+            }
+            purgatory.park(request.clone(), Time(1));
+            purgatory.park(request, Time(2));
+            assert_eq!((purgatory.watch_entries(), purgatory.delayed()), (1 + 2 * 999 + 4, 2));
+            purgatory.pop_due(Time(1));
+            assert_eq!((purgatory.watch_entries(), purgatory.delayed()), (2, 1));
+        }
+    }
+
+    #[test]
     fn an_id_is_reused() {
         let a = TopicPartition::new("a", 0);
         let mut purgatory = Purgatory::default();
@@ -290,6 +381,6 @@ mod tests {
             purgatory.take(id);
         }
         assert_eq!(watching(&purgatory, a), ["second", "again"]);
-        assert!(purgatory.watchers.get(a).is_some_and(|watcher_slots| watcher_slots.len() <= MAX_VACANT + 2));
+        assert!(purgatory.watchers.get(a).is_some_and(|list| list.entries.len() <= MAX_VACANT + 2));
     }
 }
