@@ -186,6 +186,11 @@ impl Broker {
         }
     }
 
+    /// Makes the broker report the timer tasks of its delayed Produce requests as notes. Its behaviour does not change.
+    pub fn report_timer_tasks(&mut self) {
+        self.data.replicas.produces.reports_timer_tasks = true;
+    }
+
     /// Deprecated alias of the method `has_completable_produce`.
     #[deprecated(note = "this method was renamed to `has_completable_produce`")]
     pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {

@@ -3,6 +3,7 @@
 use super::notes;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, TopicPartition};
 use crate::messages::ApiKey;
+use crate::time::Micros;
 use std::sync::Arc;
 
 notes! {
@@ -71,6 +72,40 @@ notes! {
         DuplicateLog {
             /// The partition that has two logs.
             partition: TopicPartition,
+        },
+        /// A Produce request entered the purgatory, and its timeout was added to a timing wheel. The `TimerTask` events
+        /// are reported only in a scenario that lists one of them under `sees`.
+        TimerTaskAdded {
+            /// The id of the timer task. The broker reuses it after the task has ended.
+            task: u32,
+            /// The partitions that the request writes to.
+            partitions: Vec<TopicPartition>,
+            /// The time until the request expires.
+            timeout: Micros,
+            /// The buckets that the task is in until it is due, in order. Each has the number of its wheel (from 1),
+            /// its index in that wheel, and the time until it expires.
+            buckets: Vec<(u32, u32, Micros)>,
+        },
+        /// The bucket with the timer task of a Produce request expired, and the task moved to a lower wheel.
+        TimerTaskMoved {
+            /// The partitions that the request writes to.
+            partitions: Vec<TopicPartition>,
+            /// The time until the request expires.
+            remaining: Micros,
+            /// The task's new bucket: the number of its wheel, its index in that wheel, and the time until it expires.
+            bucket: (u32, u32, Micros),
+        },
+        /// A Produce request in the purgatory completed, and its timer task was cancelled.
+        TimerTaskCancelled {
+            /// The id of the timer task. The broker reuses it after the task has ended.
+            task: u32,
+            /// The partitions that the request writes to.
+            partitions: Vec<TopicPartition>,
+        },
+        /// A Produce request in the purgatory reached its timeout.
+        TimerTaskExpired {
+            /// The partitions that the request writes to.
+            partitions: Vec<TopicPartition>,
         },
         /// A log cleaner thread died, because it could not decode a batch.
         CleanerThreadDied {

@@ -481,7 +481,10 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
             Zoom::Story,
             "HANGS with closed ports: its shutdown thread and a fetcher thread wait for each other",
         ),
-        _ => plain(Zoom::Story, super::log_lines::of_broker(note)),
+        _ => plain(
+            Zoom::Story,
+            super::timer_lines::text(note).unwrap_or_else(|| super::log_lines::of_broker(note)),
+        ),
     }
 }
 

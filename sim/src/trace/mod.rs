@@ -32,6 +32,7 @@ pub mod story;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod timer_lines;
 mod transaction_lines;
 mod unowned;
 mod waits;

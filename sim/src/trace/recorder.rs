@@ -24,6 +24,7 @@ use super::news::News;
 use super::repeats::{Kind, RepeatSummary, Repeats};
 use super::replicas::{self, Replicas};
 use super::tables::Tables;
+use super::timer_lines::{self, Move, PendingMoves};
 use super::waits::Waits;
 use super::{SAME_MOMENT, Zoom};
 use crate::checkers::ledger::Ledger;
@@ -62,6 +63,7 @@ pub struct Recorder {
     counted: Vec<&'static str>,
     controller: Option<BrokerId>,
     waits: Waits,
+    timer_moves: PendingMoves,
     refused: BTreeMap<Arc<str>, String>,
 }
 
@@ -194,6 +196,8 @@ impl Recorder {
         known: Known<'_>,
     ) {
         let nodes = known.nodes;
+        self.add_timer_moves(at);
+        self.timer_moves.discard_after(node, &fact);
         let is_news = self.learn(event, at, node, &fact, known);
         // Print nothing during cluster startup. Also skip the simulator's "process started" event, because the process
         // itself reports that it has started.
@@ -271,6 +275,7 @@ impl Recorder {
     pub fn step(&mut self, at: Time, heading: &str) {
         if self.on {
             self.telling = true;
+            self.add_timer_moves(at);
             self.repeats.begin_step();
             self.draw();
             self.push(Entry::Step { at, heading: heading.to_owned() });
@@ -305,6 +310,7 @@ impl Recorder {
     pub fn violated(&mut self, at: Time, property: &str, report: &[String]) {
         if self.on {
             self.telling = true;
+            self.add_timer_moves(at);
             self.promote_cause(at);
             self.draw();
             self.push(Entry::Violated { at, property: property.to_owned(), report: report.to_vec() });
@@ -421,6 +427,12 @@ impl Recorder {
         let table = wording.table;
         let kept = Kept::of(fact, &scene);
         let lanes = self.lanes.draw(as_of, nodes);
+        for (task, after, note) in timer_lines::moves_of(fact) {
+            let (moved, moment) = (Fact::Note(&note), Moment { at: moment.at + after, ..moment });
+            let line =
+                line(moment, Kept::of(&moved, &scene), word(&moved, &scene)?, Arc::clone(&lanes), &scene);
+            self.timer_moves.insert(Move { task, line, kind: Kind::of(&moved) });
+        }
         let line = line(moment, kept, wording, lanes, &scene);
         if line.zoom > self.closest {
             self.aside = Some(line);
@@ -428,6 +440,27 @@ impl Recorder {
             self.add(line, Kind::of(fact));
         }
         table
+    }
+
+    /// Adds the lines for the timer tasks that have moved to a lower timing wheel by `now`.
+    #[inline]
+    fn add_timer_moves(&mut self, now: Time) {
+        while let Some(timer_move) = self.timer_moves.pop_due(now) {
+            self.add_timer_move(timer_move);
+        }
+    }
+
+    #[cold]
+    fn add_timer_move(&mut self, Move { mut line, kind, .. }: Move) {
+        if self.tables.are_due(line.at) {
+            self.draw();
+        }
+        // A move is not an event of the simulator. Its line takes the event and the lanes of the line before it.
+        if let Some(Entry::Line(last)) = self.entries.iter().rfind(|entry| matches!(entry, Entry::Line(_))) {
+            (line.event, line.until, line.lanes) = (last.until, last.until, Arc::clone(&last.lanes));
+        }
+        self.noted.insert("TimerTaskMoved");
+        self.add(line, kind);
     }
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {

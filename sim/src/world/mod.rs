@@ -171,6 +171,19 @@ impl World {
         self.kernel.machines[usize::from(node.0)].pristine = Arc::clone(&slot.process);
     }
 
+    /// Makes every broker report the timer tasks of its delayed Produce requests. Must be called before they start.
+    pub(crate) fn report_timer_tasks(&mut self) {
+        for node in self.nodes.broker_nodes().map(|(_, node)| node).collect::<Vec<_>>() {
+            self.replace_process(node, |process| {
+                let mut process = process.clone();
+                if let Process::Broker(broker) = &mut process {
+                    broker.report_timer_tasks();
+                }
+                process
+            });
+        }
+    }
+
     /// Randomizes the order of events that are due at the same virtual time, from now on. Different seeds then test
     /// different orders. Messages on one connection are never reordered.
     pub fn draw_ties(&mut self) {

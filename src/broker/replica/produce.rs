@@ -207,7 +207,8 @@ impl ReplicaManager {
         if at_once || self.is_satisfied(&mut produce, None) {
             self.complete_produce(produce, env);
         } else {
-            self.produces.park_for(produce, env.now, timeout);
+            let id = self.produces.park_for(produce, env.now, timeout);
+            self.note_timer_task_added(id, env);
         }
     }
 
@@ -362,6 +363,7 @@ impl ReplicaManager {
             let satisfied = self.are_satisfied(&mut batches, Some(tp));
             self.produces.get_mut(id).batches = batches;
             if satisfied {
+                self.note_timer_task_cancelled(id, env);
                 let produce = self.produces.take(id);
                 self.complete_produce(produce, env);
             }
@@ -424,6 +426,7 @@ impl ReplicaManager {
 
     /// Expires a delayed produce: the batches that are still waiting get REQUEST_TIMED_OUT.
     pub(in crate::broker) fn expire_produce(&mut self, mut produce: DelayedProduce, env: &mut Env<'_>) {
+        self.note_timer_task_expired(&produce, env);
         for batch in produce.batches.iter_mut().filter(|batch| batch.waits) {
             batch.outcome.result = Err(KafkaError::RequestTimedOut);
         }

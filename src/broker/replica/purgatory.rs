@@ -19,6 +19,13 @@ use std::sync::Arc;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct OperationId(u32);
 
+impl OperationId {
+    /// Returns the id of the request's task in the purgatory's timer.
+    pub(super) fn task(self) -> u32 {
+        self.0
+    }
+}
+
 /// A request that can wait in a purgatory (`DelayedOperation`).
 pub trait Delayed {
     /// Returns the partitions that the request watches.
@@ -49,6 +56,8 @@ pub struct Purgatory<T> {
     completed_since_purge: u32,
     /// The deadline of each request, by id.
     timer: SystemTimer,
+    /// Whether the broker reports the timer tasks of this purgatory as notes.
+    pub(in crate::broker) reports_timer_tasks: bool,
 }
 
 /// The number of completed requests above which all watch lists are purged: the default of
@@ -105,6 +114,7 @@ impl<T> Default for Purgatory<T> {
             count: 0,
             completed_since_purge: 0,
             timer: SystemTimer::new(Time::ZERO),
+            reports_timer_tasks: false,
         }
     }
 }
@@ -197,6 +207,11 @@ impl<T: Delayed> Purgatory<T> {
         let of_list =
             |list: &WatchList| list.released as usize + list.entries.iter().map(of_watcher).sum::<usize>();
         self.watchers.values().map(of_list).sum()
+    }
+
+    /// Returns the timer that holds the deadlines of the requests.
+    pub(super) fn timer(&self) -> &SystemTimer {
+        &self.timer
     }
 
     /// Returns the number of requests that are waiting.

@@ -64,8 +64,6 @@ struct TimerTaskList {
 pub(super) struct Bucket {
     /// The number of the wheel. Wheel 1 has a tick of 1 ms.
     pub wheel: u32,
-    /// The time that each bucket of the wheel spans, in milliseconds.
-    pub tick_ms: u64,
     /// The index of the bucket in its wheel.
     pub index: u32,
     /// The time at which the bucket expires.
@@ -197,7 +195,7 @@ impl SystemTimer {
 
     /// Returns the time at which the first bucket of the delay queue expires.
     #[inline]
-    pub(super) fn next_bucket_expiration(&self) -> Option<Time> {
+    fn next_bucket_expiration(&self) -> Option<Time> {
         self.delay_queue.last().map(|(expiration_ms, _)| Time(expiration_ms * 1000))
     }
 
@@ -228,21 +226,23 @@ impl SystemTimer {
     }
 
     /// Returns the bucket that contains a task, or `None` if the task is due.
-    pub(super) fn bucket_of(&self, task: u32) -> Option<Bucket> {
+    fn bucket_of(&self, task: u32) -> Option<Bucket> {
         let TimerTaskEntry { deadline, list, .. } = self.entries[task as usize];
         let place = list.checked_sub(1)?;
         let (lower_wheels, index) = (place / WHEEL_SIZE as u32, place % WHEEL_SIZE as u32);
         let tick_ms = WHEEL_SIZE.pow(lower_wheels);
         let expiration = Time(deadline.millis() / tick_ms * tick_ms * 1000);
-        Some(Bucket { wheel: lower_wheels + 1, tick_ms, index, expiration })
+        Some(Bucket { wheel: lower_wheels + 1, index, expiration })
     }
 
-    /// Returns the id and the deadline of every task.
-    pub(super) fn tasks(&self) -> impl Iterator<Item = (u32, Time)> {
-        (0..)
-            .zip(&self.entries)
-            .filter(|(_, entry)| entry.list != NONE)
-            .map(|(id, entry)| (id, entry.deadline))
+    /// Returns a task's deadline, and the buckets that the task is in from now until it is due, in order.
+    pub(super) fn schedule_of(&self, task: u32) -> (Time, Vec<Bucket>) {
+        let (mut timer, mut buckets) = (self.clone(), Vec::new());
+        while let Some(bucket) = timer.bucket_of(task) {
+            buckets.push(bucket);
+            timer.advance_clock(bucket.expiration);
+        }
+        (self.entries[task as usize].deadline, buckets)
     }
 }
 

@@ -321,6 +321,9 @@ impl<'a> Runner<'a> {
         if !in_force.is_empty() {
             world.checks = Checks::new(&plan.spec, in_force);
         }
+        if ready.scenario().sees.iter().any(|name| name.starts_with("TimerTask")) {
+            world.report_timer_tasks();
+        }
         if ready.scenario().ties == Ties::Drawn {
             world.draw_ties();
         }
