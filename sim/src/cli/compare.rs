@@ -2,7 +2,7 @@
 
 use super::args::Compare;
 use super::out::Out;
-use super::run::files_of;
+use super::run::files_with_extensions;
 use super::{Outcome, jobs};
 use crate::recording::compare::{Comparison, compare as play, show};
 use crate::recording::file::Recording;
@@ -13,12 +13,12 @@ use std::path::PathBuf;
 
 /// Runs `trial compare`. If one of several files cannot be read, the others are still replayed.
 pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
-    let files = files_of(&arguments.recordings, "recording")?;
+    let files = files_with_extensions(&arguments.recordings, "recording", &["json", "jsonl"])?;
     let (of_logs, of_clusters): (Vec<_>, Vec<_>) =
         files.into_iter().partition(|file| CaseFile::has_extension(file));
     if arguments.show && !of_logs.is_empty() {
         return Err(Problem::new(
-            "--show cannot be used with .jsonl files, which hold test cases for log retention and compaction",
+            "--show cannot be used with .jsonl files, which hold test cases of Kafka's own classes",
         )
         .help("remove --show, or pass only files that were recorded from Kafka clusters"));
     }
@@ -27,8 +27,8 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if logs_are_equal { outcome } else { Outcome::Differs })
 }
 
-/// Replays the test cases that were recorded from Kafka's own log and log cleaner classes. Returns whether the
-/// simulator gives the recorded result in every case.
+/// Replays the test cases that were recorded from Kafka's own classes. Returns whether the simulator
+/// gives the recorded result in every case.
 fn compare_log_cases(paths: &[PathBuf], out: &mut Out) -> Result<bool, Problem> {
     let files: Vec<CaseFile> = paths.iter().map(|path| CaseFile::read(path)).collect::<Result<_, _>>()?;
     let mut are_equal = true;
@@ -37,11 +37,10 @@ fn compare_log_cases(paths: &[PathBuf], out: &mut Out) -> Result<bool, Problem> 
         are_equal &= differences.is_empty();
         differences.iter().for_each(|difference| out.line(difference));
         let (file_name, count, different) = (file.name(), file.count(), differences.len());
+        let subject = file.subject();
         out.line(&match different {
-            0 => format!("{file_name}: {count} of {count} retention and compaction cases match Kafka"),
-            _ => format!(
-                "{file_name}: {different} of {count} retention and compaction cases differ from Kafka"
-            ),
+            0 => format!("{file_name}: {count} of {count} {subject} cases match Kafka"),
+            _ => format!("{file_name}: {different} of {count} {subject} cases differ from Kafka"),
         });
     }
     Ok(are_equal)

@@ -61,6 +61,16 @@ pub fn read_all(
 /// that does not exist on disk may name files that are built into the program. `kind` is what error messages call the
 /// files, such as "scenario".
 pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> {
+    files_with_extensions(given, kind, &["json"])
+}
+
+/// Returns the given files, and the files below the given directories. Of the extensions, a directory gives only the
+/// first that any of its files has.
+pub fn files_with_extensions(
+    given: &[PathBuf],
+    kind: &str,
+    extensions: &[&str],
+) -> Result<Vec<PathBuf>, Problem> {
     let mut paths = Vec::new();
     for file in given {
         let file = &builtin::locate(file);
@@ -69,7 +79,11 @@ pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> 
             paths.extend(carried);
         } else if file.is_dir() {
             let before = paths.len();
-            walk(file, &mut paths)?;
+            for extension in extensions {
+                if paths.len() == before {
+                    walk(file, extension, &mut paths)?;
+                }
+            }
             if paths.len() == before {
                 let directory = file.display();
                 return Err(Problem::new(format!("the directory {directory} contains no {kind}s"))
@@ -82,8 +96,8 @@ pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> 
     Ok(paths)
 }
 
-/// Collects every `.json` file below a directory, sorted by name.
-fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
+/// Collects every file below a directory that has this extension, sorted by name.
+fn walk(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     let cannot =
         |error: std::io::Error| Problem::new(format!("{} cannot be read: {error}", directory.display()));
     let mut entries: Vec<PathBuf> = Vec::new();
@@ -95,10 +109,10 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
         // Do not follow links to directories: a link to a parent would cause endless recursion.
         let is_link = path.symlink_metadata().is_ok_and(|metadata| metadata.is_symlink());
         if path.is_dir() && !is_link {
-            walk(&path, paths)?;
+            walk(&path, extension, paths)?;
         } else if path.ends_with(SCHEMA) {
             // The schema file is stored next to scenarios, but is not a scenario.
-        } else if path.is_file() && path.extension().is_some_and(|extension| extension == "json") {
+        } else if path.is_file() && path.extension().is_some_and(|own| own == extension) {
             paths.push(path);
         }
     }

@@ -68,3 +68,30 @@ fn a_file_that_compares_nothing_is_an_error() {
         assert!(code == Some(2) && said.contains(expected), "{said}");
     }
 }
+
+#[test]
+fn a_directory_is_searched_for_test_cases() {
+    let (code, said) = compare(&[vector("log-life")]);
+    assert!(code == Some(0) && said.contains("2 of 2 timing wheel cases match Kafka"), "{said}");
+}
+
+#[test]
+fn a_timing_wheel_case_differs_in_any_number_but_not_in_the_order_within_a_millisecond() {
+    let folder = tempfile::tempdir().unwrap();
+    let case =
+        r#"{"name":"n","start":5,"tasks":[[10,500],[490,20],[490,0]],"fired":[[490,2],[510,0],[510,1]]}"#;
+    for (old, new, expected) in [
+        ("[510,0],[510,1]", "[510,1],[510,0]", 0),
+        ("[490,2],[510,0]", "[510,0],[490,2]", 1),
+        ("[510,1]", "[511,1]", 1),
+        ("[510,1]", "[510,0]", 1),
+        (",[510,1]", "", 1),
+        ("[10,500]", "[10,501]", 1),
+        (":5,", ":75,", 1),
+        ("[10,500]", "[10,18446744073709551615]", 2),
+        ("[10,500],[490,20],[490,0]", "", 2),
+    ] {
+        let (code, said) = compare_text(folder.path(), "wheel-4.4.0.jsonl", &case.replace(old, new));
+        assert_eq!(code, Some(expected), "{new}: {said}");
+    }
+}

@@ -1,7 +1,8 @@
-//! Reads files of test cases that record how Kafka's own log classes apply retention and compaction. Each line of a
-//! file is one test case in JSON. The file name ends in the Kafka release that the cases were recorded from.
+//! Reads files of test cases that were recorded from Kafka's own classes. Each line of a file is one test case in JSON.
+//! The file name starts with the subject of the cases, and ends in the Kafka release that they were recorded from.
 
 use super::play::{Player, Stopped};
+use super::wheel::WheelCase;
 use crate::scenario::eras;
 use crate::scenario::problem::Problem;
 use crate::scenario::source::Source;
@@ -11,15 +12,54 @@ use serde_json::{Map, Value};
 use std::path::Path;
 use std::sync::Arc;
 
-/// The maximum size of a file of recorded retention and compaction test cases, in bytes.
+/// The maximum size of a file of recorded test cases, in bytes.
 const LARGEST: u64 = 100_000_000;
 
-/// A file of retention and compaction test cases that were recorded from one Kafka release.
+/// A file of test cases that were recorded from one Kafka release.
 pub(crate) struct CaseFile {
     source: Arc<Source>,
     era: Era,
+    subject: Subject,
     /// The recorded test cases, each with the number of its line in the file.
-    cases: Vec<(usize, Case)>,
+    cases: Vec<(usize, AnyCase)>,
+}
+
+/// The Kafka classes that the test cases of a file were recorded from.
+#[derive(Copy, Clone)]
+enum Subject {
+    Log,
+    Wheel,
+}
+
+/// A recorded test case of any subject.
+enum AnyCase {
+    Log(Case),
+    Wheel(WheelCase),
+}
+
+impl Subject {
+    /// Returns the subject that the first word of a file's name stands for.
+    fn of(file_stem: &str) -> Subject {
+        match file_stem.split('-').next() {
+            Some("wheel") => Subject::Wheel,
+            _ => Subject::Log,
+        }
+    }
+
+    fn parse(self, text: &str) -> serde_json::Result<AnyCase> {
+        match self {
+            Subject::Log => serde_json::from_str(text).map(AnyCase::Log),
+            Subject::Wheel => serde_json::from_str(text).map(AnyCase::Wheel),
+        }
+    }
+
+    /// Returns the name of the subject in messages: for one test case, and for all test cases of a file.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Subject::Log => ("retention or compaction", "retention and compaction"),
+            Subject::Wheel => ("timing wheel", "timing wheel"),
+        }
+    }
 }
 
 /// One recorded test case: the settings of a log, and the operations that were performed on the log.
@@ -85,7 +125,7 @@ pub(super) enum Operation {
 }
 
 impl CaseFile {
-    /// Returns whether a path ends in `.jsonl`, the extension of files of recorded retention and compaction test cases.
+    /// Returns whether a path ends in `.jsonl`, the extension of files of recorded test cases.
     pub fn has_extension(path: &Path) -> bool {
         path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("jsonl"))
     }
@@ -101,24 +141,30 @@ impl CaseFile {
             ))
             .help("name the file after the release that it was recorded from, as in compaction-4.4.0.jsonl")
         })?;
+        let subject = Subject::of(&stem);
         let mut cases = Vec::new();
         for (line, text) in (1..).zip(source.text.lines()).filter(|(_, text)| !text.trim().is_empty()) {
-            let case = serde_json::from_str(text).map_err(|error| {
+            let case = subject.parse(text).map_err(|error| {
                 let message = error.to_string();
                 let what = message.rsplit_once(" at line ").map_or(&*message, |(what, _)| what);
-                not_a_case(&source, line, what)
+                not_a_case(&source, subject, line, what)
             })?;
             cases.push((line, case));
         }
         if cases.is_empty() {
-            return Err(not_a_case(&source, 1, "the file is empty"));
+            return Err(not_a_case(&source, subject, 1, "the file is empty"));
         }
-        Ok(CaseFile { source, era, cases })
+        Ok(CaseFile { source, era, subject, cases })
     }
 
     /// Returns the name of the file.
     pub fn name(&self) -> &str {
         &self.source.name
+    }
+
+    /// Returns what the file's test cases are about, such as "retention and compaction".
+    pub fn subject(&self) -> &'static str {
+        self.subject.names().1
     }
 
     /// Returns the number of recorded test cases in the file.
@@ -134,23 +180,27 @@ impl CaseFile {
     pub fn differences(&self) -> Result<Vec<String>, Problem> {
         let mut lines = Vec::new();
         for (line, case) in &self.cases {
-            match Player::play(case, &self.era) {
+            let (test_case_name, result) = match case {
+                AnyCase::Log(case) => (&case.name, Player::play(case, &self.era)),
+                AnyCase::Wheel(case) => (&case.name, case.play()),
+            };
+            match result {
                 Ok(()) => {}
                 Err(Stopped::Differs(difference)) => {
-                    let test_case_name = &case.name;
                     lines.push(format!("{test_case_name} (line {line}) differs: {difference}"))
                 }
-                Err(Stopped::Invalid(what)) => return Err(not_a_case(&self.source, *line, &what)),
+                Err(Stopped::Invalid(what)) => {
+                    return Err(not_a_case(&self.source, self.subject, *line, &what));
+                }
             }
         }
         Ok(lines)
     }
 }
 
-fn not_a_case(source: &Source, line: usize, reason: &str) -> Problem {
-    let file = &source.name;
-    Problem::new(format!("{file}:{line}: not a valid retention or compaction test case: {reason}")).help(
-        "each line must be a JSON object with one recorded test of retention or compaction; \
-             docs/recordings.md describes the format",
-    )
+fn not_a_case(source: &Source, subject: Subject, line: usize, reason: &str) -> Problem {
+    let (file, subject) = (&source.name, subject.names().0);
+    Problem::new(format!("{file}:{line}: not a valid {subject} test case: {reason}")).help(format!(
+        "each line must be a JSON object with one recorded {subject} test; docs/recordings.md describes the format"
+    ))
 }

@@ -29,11 +29,15 @@ impl WheelCase {
         }
         let is_late = |(added, delay): &(u64, u64)| added.saturating_add(*delay) > LATEST;
         if self.start > LATEST || self.tasks.iter().any(is_late) {
-            return Err(Stopped::Invalid(format!("a time is after {LATEST} ms, the latest that is supported")));
+            return Err(Stopped::Invalid(format!(
+                "a time is after {LATEST} ms, the latest that is supported"
+            )));
         }
         if let Some(task) = self.tasks.iter().position(|(added, _)| *added < self.start) {
             let (added, start) = (self.tasks[task].0, self.start);
-            return Err(Stopped::Differs(format!("task {task} is added at {added} ms, before the start at {start} ms")));
+            return Err(Stopped::Differs(format!(
+                "task {task} is added at {added} ms, before the start at {start} ms"
+            )));
         }
         let (simulated, mut recorded) = (self.simulate(), self.fired.clone());
         recorded.chunk_by_mut(|one, next| one.0 == next.0).for_each(<[_]>::sort_unstable);
@@ -45,7 +49,9 @@ impl WheelCase {
             Some((at, task)) => format!("task {task} at {at} ms"),
             None => "no further task".to_owned(),
         });
-        Err(Stopped::Differs(format!("after {place} equal tasks, Kafka fires {kafka}, and Trial fires {trial}")))
+        Err(Stopped::Differs(format!(
+            "after {place} equal tasks, Kafka fires {kafka}, and Trial fires {trial}"
+        )))
     }
 
     /// Returns the time and the index of each task that the simulated timer fires, sorted.
