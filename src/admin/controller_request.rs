@@ -116,16 +116,21 @@ impl ControllerRequest {
             let message = format!("Kafka {release} has no {api_name} version that supports this command");
             return refuse(KafkaError::UnsupportedVersion, message);
         }
-        Ok(ControllerRequest {
+        Ok(ControllerRequest { destination, ..ControllerRequest::to_any_broker(request) })
+    }
+
+    /// Creates a request that any broker of a KRaft cluster forwards to the controller.
+    pub fn to_any_broker(request: Request) -> ControllerRequest {
+        ControllerRequest {
             request,
-            destination,
+            destination: Destination::Any,
             controller: None,
             call: None,
             waits: false,
             not_before: Time::ZERO,
             gives_up_at: None,
             moving: None,
-        })
+        }
     }
 
     /// Sends the admin tool's next request if possible. Returns whether the tool is waiting or has finished.

@@ -34,6 +34,7 @@ use crate::command::{Command, Delivery, OperatorError};
 use crate::era::Era;
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::Response;
+use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Channel, Effect, Entropy, Env, Input, Node};
@@ -72,6 +73,9 @@ pub struct Operator {
     /// Queued requests to move a replica to another log directory. [`Operator::prepare_move`] adds a request, which
     /// waits here until its admin command starts.
     moves: VecDeque<MoveReplica>,
+    /// Queued changes of client quotas. [`Operator::prepare_quota_change`] adds a change, which waits here until its
+    /// admin command starts.
+    quota_changes: VecDeque<AlterClientQuotasRequest>,
     running: Running,
     /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
@@ -242,6 +246,7 @@ impl Operator {
             brokers,
             waiting: VecDeque::new(),
             moves: VecDeque::new(),
+            quota_changes: VecDeque::new(),
             running: Running::Nothing,
             unclean: BTreeSet::new(),
             wake_at: Time::NEVER,
@@ -265,6 +270,13 @@ impl Operator {
     pub fn prepare_move(&mut self, broker: NodeId, request: AlterReplicaLogDirsRequest) -> Command {
         self.moves.push_back(MoveReplica::new(broker, request));
         Command::ReassignPartitions(BTreeMap::new())
+    }
+
+    /// Queues a change of client quotas (`kafka-configs.sh --alter --entity-type clients`), and returns the command
+    /// that starts the change. The command is a change of broker settings that has no settings.
+    pub fn prepare_quota_change(&mut self, request: AlterClientQuotasRequest) -> Command {
+        self.quota_changes.push_back(request);
+        Command::AlterBrokerConfig { broker: None, settings: BTreeMap::new() }
     }
 
     fn on_session(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
@@ -298,6 +310,21 @@ impl Operator {
                 {
                     let tool = self.moves.pop_front().expect("a move is prepared");
                     self.begin(BrokerTool::MoveReplica(tool), env);
+                }
+                Some(Command::AlterBrokerConfig { settings, .. })
+                    if settings.is_empty() && !self.quota_changes.is_empty() =>
+                {
+                    let request = self.quota_changes.pop_front().expect("a quota change is prepared");
+                    if self.has_zookeeper {
+                        self.run(
+                            Tool::AlterTopicConfig(AlterTopicConfig::of_client(request)),
+                            Vec::new(),
+                            env,
+                        );
+                    } else {
+                        let tool = ControllerRequest::to_any_broker(request.into());
+                        self.begin(BrokerTool::OfController(Box::new(tool)), env);
+                    }
                 }
                 Some(Command::ListTransactions) => {
                     self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(None)), env);

@@ -1,28 +1,34 @@
-//! Changes a topic's settings (`kafka-configs.sh --alter --entity-type topics`: `ConfigCommand`).
+//! Changes a topic's settings or a client's quotas in ZooKeeper (`kafka-configs.sh --alter`: `ConfigCommand`).
 //!
 //! 1. Read the current settings. A setting that is to be removed must be present.
-//! 2. Validate the topic name, check that the topic exists, and validate the resulting settings.
-//! 3. Write all settings to `/config/topics/<topic>`, then notify the brokers with a znode under `/config/changes`.
+//! 2. For a topic, validate its name and check that it exists. Validate the resulting settings.
+//! 3. Write all settings to `/config/<type>/<name>`, then notify the brokers with a znode under `/config/changes`.
 
 use super::tool::{
     Next, Step, WriteConfig, data_of, exists, failed, found, only, unexpected, validate_settings,
 };
 use super::topic_name;
 use crate::command::{OperatorError, refuse};
+use crate::common::client_quota::ClientQuota;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::Topic;
-use crate::messages::zookeeper::{Op, OpResult, ZkError};
+use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
+use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData, topic_config_path, topic_path};
+use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData, topic_path};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-/// A change of a topic's settings.
+/// A change of the settings of a topic or a client.
 #[derive(Clone, Debug)]
 pub(super) struct AlterTopicConfig {
-    topic: Topic,
+    /// The entity's path below `/config`, such as `topics/orders`.
+    entity: Arc<str>,
+    /// The topic whose settings change, or `None` for a client.
+    topic: Option<Topic>,
     changes: BTreeMap<String, Option<String>>,
-    /// The topic's complete settings after the change.
+    /// The entity's complete settings after the change.
     settings: BTreeMap<String, String>,
     stage: Stage,
 }
@@ -31,14 +37,31 @@ pub(super) struct AlterTopicConfig {
 enum Stage {
     Begin,
     Fetch,
-    Exists,
+    Exists(Topic),
     Config(WriteConfig),
     Notify,
 }
 
 impl AlterTopicConfig {
     pub fn new(topic: Topic, changes: BTreeMap<String, Option<String>>) -> AlterTopicConfig {
-        AlterTopicConfig { topic, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+        let (entity, topic) = (format!("topics/{topic}").into(), Some(topic));
+        AlterTopicConfig { entity, topic, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+    }
+
+    pub fn of_client(request: AlterClientQuotasRequest) -> AlterTopicConfig {
+        let (entity, changes) = (ClientQuota::entity(request.client_id.as_deref()), request.settings);
+        AlterTopicConfig { entity, topic: None, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+    }
+
+    fn path(&self) -> Path {
+        format!("/config/{}", self.entity).into()
+    }
+
+    fn write(&mut self) -> Next {
+        let writing = WriteConfig::new(self.path(), std::mem::take(&mut self.settings));
+        let next = writing.ask();
+        self.stage = Stage::Config(writing);
+        next
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -50,7 +73,7 @@ impl AlterTopicConfig {
                     return refuse(KafkaError::InvalidRequest, message);
                 }
                 self.stage = Stage::Fetch;
-                Ok(Next::Ask(vec![data_of(topic_config_path(self.topic))]))
+                Ok(Next::Ask(vec![data_of(self.path())]))
             }
             Stage::Fetch => {
                 self.settings = match only(outcome) {
@@ -58,20 +81,23 @@ impl AlterTopicConfig {
                     _ => BTreeMap::new(),
                 };
                 self.change()?;
-                topic_name::validate(self.topic.name(), era)?;
-                self.stage = Stage::Exists;
-                Ok(Next::Ask(vec![exists(topic_path(self.topic))]))
+                let Some(topic) = self.topic else {
+                    for (name, value) in &self.settings {
+                        ClientQuota::validate(name, Some(value))
+                            .or_else(|message| refuse(KafkaError::InvalidConfig, message))?;
+                    }
+                    return Ok(self.write());
+                };
+                topic_name::validate(topic.name(), era)?;
+                self.stage = Stage::Exists(topic);
+                Ok(Next::Ask(vec![exists(topic_path(topic))]))
             }
-            Stage::Exists => {
+            Stage::Exists(topic) => {
                 if !found(outcome) {
-                    return Err(no_such_topic(self.topic, era));
+                    return Err(no_such_topic(*topic, era));
                 }
                 validate_settings(&self.settings, era)?;
-                let settings = std::mem::take(&mut self.settings);
-                let writing = WriteConfig::new(topic_config_path(self.topic), settings);
-                let next = writing.ask();
-                self.stage = Stage::Config(writing);
-                Ok(next)
+                Ok(self.write())
             }
             Stage::Config(writing) => {
                 if !writing.is_written(outcome)? {
@@ -80,7 +106,7 @@ impl AlterTopicConfig {
                 self.stage = Stage::Notify;
                 Ok(Next::Ask(vec![Op::Create {
                     path: format!("{CONFIG_CHANGES}/config_change_").into(),
-                    data: ZnodeData::ConfigChange(format!("topics/{}", self.topic).into()),
+                    data: ZnodeData::ConfigChange(Arc::clone(&self.entity)),
                     ephemeral: false,
                     sequential: true,
                 }]))

@@ -3,7 +3,8 @@
 //! 1. In a process that is also a KRaft controller, requests for the controller go to the controller.
 //! 2. A broker that is shutting down, or whose ports are closed during start-up, closes the connection.
 //! 3. A broker that is still starting parks the request until it runs.
-//! 4. [`Broker::handle`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
+//! 4. A request on a connection that a client quota has muted waits for the end of the throttle time.
+//! 5. [`Broker::handle`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
 //!    does not compile until it has a handler for both control planes.
 
 use super::Broker;
@@ -64,6 +65,13 @@ impl Broker {
 
     /// Calls the handler of a request. The handler responds now or in a later step.
     fn handle(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
+        let request = match self.data.replicas.client_quotas {
+            None => request,
+            Some(_) => match self.admit(context, request) {
+                Some(request) => request,
+                None => return,
+            },
+        };
         let RequestContext { reply_to, from, version } = context;
         let data = &mut self.data;
         match (request, &mut self.control) {
@@ -167,6 +175,7 @@ impl Broker {
                 | Request::DeleteTopics(_)
                 | Request::CreatePartitions(_)
                 | Request::IncrementalAlterConfigs(_)
+                | Request::AlterClientQuotas(_)
                 | Request::UpdateFeatures(_)
                 | Request::AddRaftVoter(_)
                 | Request::RemoveRaftVoter(_)),

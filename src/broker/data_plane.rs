@@ -346,6 +346,7 @@ impl DataPlane {
             self.fetchers.deadline(),
             self.groups_deadline(),
             self.transactions_deadline(),
+            self.replicas.client_quotas.as_ref().and_then(|quotas| quotas.deadline()),
             ids,
         ])
     }

@@ -11,9 +11,10 @@
 //!
 //! Like Kafka's socket server, the broker always accepts connections. Their requests wait until it has started.
 //!
-//! Left out: quotas, authorization, several listeners.
+//! Left out: authorization, several listeners.
 
 mod apis;
+mod client_quotas;
 #[cfg(test)]
 mod cluster_tests;
 pub mod control;
@@ -34,6 +35,9 @@ mod verification;
 pub use control::{alter_partition_queue, metadata_cache, zookeeper::*};
 #[doc(no_inline)]
 pub use {follower::*, replica::*};
+
+pub use crate::common::client_quota::ClientQuota;
+pub use crate::quota::QuotaReplay;
 
 use crate::common::Component;
 use crate::config::{BrokerConfig, LogDirsConfig};
@@ -59,6 +63,7 @@ use control::kraft::KRaftControl;
 use control::zookeeper::ZooKeeperControl;
 use data_plane::DataPlane;
 use replica::view::ReplicaView;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// One broker process.
@@ -68,6 +73,8 @@ pub struct Broker {
     control: ControlPlane,
     /// Requests that arrived before the broker had started.
     parked: Vec<(RequestContext, Request)>,
+    /// The `client.id` of each producer and consumer.
+    client_ids: Arc<BTreeMap<NodeId, Arc<str>>>,
 }
 
 impl Broker {
@@ -75,7 +82,12 @@ impl Broker {
     pub fn new(config: BrokerConfig, era: Era, node: NodeId) -> Broker {
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::ZooKeeper(ZooKeeperControl::new(&config, &era, node));
-        Broker { control, data: DataPlane::new(config, era, node), parked: Vec::new() }
+        Broker {
+            control,
+            data: DataPlane::new(config, era, node),
+            parked: Vec::new(),
+            client_ids: Arc::default(),
+        }
     }
 
     /// Creates a broker in KRaft mode that has not started, for this controller quorum.
@@ -83,7 +95,12 @@ impl Broker {
         era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::KRaft(Box::new(KRaftControl::new(&config, &era, quorum)));
-        Broker { control, data: DataPlane::new(config, era, node), parked: Vec::new() }
+        Broker {
+            control,
+            data: DataPlane::new(config, era, node),
+            parked: Vec::new(),
+            client_ids: Arc::default(),
+        }
     }
 
     /// Returns the broker's metadata image, or `None` in ZooKeeper mode.
@@ -325,6 +342,7 @@ impl Broker {
         }
         self.control.serve(&mut self.data, env);
         self.data.groups.refresh_deadline();
+        self.throttle_responses(env);
         self.data.replicas.end_step(env);
     }
 }
@@ -338,6 +356,7 @@ impl Node for Broker {
             Input::Answer { call, answer } => self.on_answer(call, answer, env),
             Input::Wake if self.control.is_only_controller() => self.control.on_wake(&mut self.data, env),
             Input::Wake => {
+                self.end_throttles(env);
                 self.data.on_wake(env);
                 self.control.on_wake(&mut self.data, env);
                 if self.data.groups_deadline().is_some_and(|deadline| deadline <= env.now) {

@@ -12,6 +12,7 @@
 //!    sent, nothing else is sent.
 //! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
 //! 7. A client closes idle connections (`idle`).
+//! 8. A client that is above a quota sends nothing during the throttle time (`throttle`).
 //!
 //! Left out:
 //! - From 2.4.1 on, Kafka starts the metadata back-off after a failed connection. This client starts the metadata
@@ -23,6 +24,7 @@
 mod bootstrap;
 mod idle;
 mod metadata_updater;
+mod throttle;
 
 use super::Awaited;
 use super::backoff::ExponentialBackoff;
@@ -110,6 +112,7 @@ pub enum Readiness {
     /// - The connection is still being opened.
     /// - The connection has the maximum number of in-flight requests.
     /// - A Metadata request must be sent first.
+    /// - The broker has returned a throttle time, which has not ended yet.
     Waiting,
 }
 
@@ -147,6 +150,8 @@ pub struct NetworkClient {
     idle_at: Vec<Time>,
     /// `connections.max.idle.ms`.
     max_idle: Option<Micros>,
+    /// The connections on which a broker has returned a throttle time, each with the end of that time.
+    throttled: Vec<(Route, Time)>,
     bootstrap: Bootstrap,
     metadata_call: Option<MetadataCall>,
     /// A node can have several network clients. This number identifies the client, and is part of the id of each
@@ -173,6 +178,7 @@ impl NetworkClient {
             connections: Vec::new(),
             idle_at: Vec::new(),
             max_idle: None,
+            throttled: Vec::new(),
             bootstrap: Bootstrap::UNUSED,
             metadata_call: None,
             part: 0,
@@ -257,6 +263,7 @@ impl NetworkClient {
             }
             self.close_if_idle(index, env);
         }
+        self.throttled.retain(|(_, until)| *until > env.now);
         self.rebootstrap_if_triggered(env);
         self.maybe_update_metadata(env);
     }
@@ -280,10 +287,13 @@ impl NetworkClient {
     }
 
     /// Returns the earliest time at which the client must update its metadata, rebootstrap, or close an idle
-    /// connection.
+    /// connection, or at which a throttle time ends.
     #[inline]
     fn next_timer(&self, now: Time) -> Time {
-        self.next_metadata(now).min(self.bootstrap.triggers_at).min(self.next_idle())
+        self.next_metadata(now)
+            .min(self.bootstrap.triggers_at)
+            .min(self.next_idle())
+            .min(self.next_unthrottle(now))
     }
 
     /// Returns whether a request can be sent to a broker. Opens a connection to the broker if there is none.
@@ -302,7 +312,9 @@ impl NetworkClient {
                 self.connect(index, env);
                 Readiness::Waiting
             }
-            _ if connection.can_send(self.settings.max_in_flight) => Readiness::Ready,
+            _ if connection.can_send(self.settings.max_in_flight) && !self.is_throttled(index, env.now) => {
+                Readiness::Ready
+            }
             _ => Readiness::Waiting,
         }
     }
@@ -562,6 +574,9 @@ impl NetworkClient {
         };
         self.connections[index].in_flight.pop_front();
         self.mark_active(index, env.now);
+        if response.throttle_time() > Micros::ZERO {
+            self.on_throttled(index, &response, env);
+        }
         match (self.metadata_call, response) {
             (Some(asked), Response::Metadata(answer)) if asked.call == call => {
                 self.metadata_call = None;

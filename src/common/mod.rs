@@ -6,6 +6,7 @@
 
 mod application;
 mod assignor;
+pub(crate) mod client_quota;
 mod component;
 mod controller_states;
 mod coordinator_states;

@@ -23,6 +23,8 @@ use std::sync::Arc;
 /// A producer's settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProducerConfig {
+    /// The producer setting `client.id`.
+    pub client_id: Option<Arc<str>>,
     /// The producer setting `acks`.
     pub acks: Acks,
     /// Whether the producer sends sequence numbers: `enable.idempotence`, or the default of its release.
@@ -99,6 +101,7 @@ const REJECTS_EXCESS_IN_FLIGHT: &[(Release, bool)] =
 
 settings! {
     EFFECTIVE, fn read(values) -> ProducerConfig {
+        client_id: text("client.id") else None,
         acks: acks("acks") else Acks::All,
         idempotence: boolean("enable.idempotence") else false,
         retries: number("retries") else 0,

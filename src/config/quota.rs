@@ -2,6 +2,7 @@
 
 use super::ConfigError;
 use super::values::{Values, settings};
+use crate::common::client_quota::Limits;
 use crate::time::Micros;
 
 /// The samples over which a quota measures a rate.
@@ -29,12 +30,18 @@ pub struct QuotaConfig {
     pub samples: u32,
     /// The broker setting `quota.window.size.seconds`.
     pub sample: Micros,
+    /// `quota.producer.default` (up to 2.8): the `producer_byte_rate` of a client without a dynamic quota.
+    pub producer_default: Option<u64>,
+    /// `quota.consumer.default` (up to 2.8): the `consumer_byte_rate` of a client without a dynamic quota.
+    pub consumer_default: Option<u64>,
 }
 
 settings! {
     QUOTA_SETTINGS, fn read(values) -> QuotaConfig {
         samples: number("quota.window.num") else 11,
         sample: span("quota.window.size.seconds") else Micros::from_millis(1000),
+        producer_default: limit("quota.producer.default") else None,
+        consumer_default: limit("quota.consumer.default") else None,
         ..
     }
 }
@@ -43,6 +50,12 @@ impl QuotaConfig {
     /// Reads the quota settings from the settings of a broker.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<QuotaConfig, ConfigError> {
         read(values)
+    }
+
+    /// Returns the limits of a client without a dynamic quota. `Long.MAX_VALUE` means that there is no limit.
+    pub(crate) fn client_defaults(&self) -> Limits {
+        let limit = |default: Option<u64>| default.filter(|limit| *limit < i64::MAX as u64);
+        Limits::of_bytes(limit(self.producer_default), limit(self.consumer_default))
     }
 
     /// Returns the samples over which client quotas are measured.

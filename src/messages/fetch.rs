@@ -148,6 +148,8 @@ pub struct FetchResponse {
     /// size limits, so a partition's last batch may be truncated, and the client discards it. The simulator omits these
     /// batches but adds their bytes to the size of the response, for consumers only.
     pub cut_off: u64,
+    /// How long the broker delays the consumer because it is above a quota.
+    pub throttle_time: Micros,
 }
 
 /// One partition of a fetch response.
@@ -281,7 +283,13 @@ impl FetchRequest {
 impl FetchResponse {
     /// Creates a fetch response with the given partitions, no top-level error and no fetch session.
     pub fn of(partitions: Vec<FetchedPartition>) -> FetchResponse {
-        FetchResponse { error: None, session: FetchMetadata::NO_SESSION, partitions, cut_off: 0 }
+        FetchResponse {
+            error: None,
+            session: FetchMetadata::NO_SESSION,
+            partitions,
+            cut_off: 0,
+            throttle_time: Micros::ZERO,
+        }
     }
 
     /// Drops the fields that this version of the API does not have.

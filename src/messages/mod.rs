@@ -33,6 +33,7 @@ pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
 pub mod add_raft_voter;
 pub mod allocate_producer_ids;
+pub mod alter_client_quotas;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
@@ -83,6 +84,7 @@ pub mod zookeeper;
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
+use crate::time::Micros;
 
 /// The component that handles an API in a KRaft cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -320,6 +322,8 @@ apis! {
     alter_partition_reassignments: AlterPartitionReassignments(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse) = 45, ControllerAdmin;
     /// Lists the ongoing partition reassignments.
     list_partition_reassignments: ListPartitionReassignments(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse) = 46, ControllerAdmin;
+    /// Sets or removes the quotas of a client.
+    alter_client_quotas: AlterClientQuotas(AlterClientQuotasRequest, AlterClientQuotasResponse) = 49, ControllerAdmin;
     /// A candidate requests a vote to become the leader of the metadata quorum.
     vote: Vote(VoteRequest, VoteResponse) = 52, Raft;
     /// The new leader of the metadata quorum announces its election.
@@ -371,6 +375,32 @@ impl Request {
 }
 
 impl Response {
+    /// Returns `throttle_time_ms`: how long the broker delays the client because it is above a quota. Only Produce and
+    /// Fetch responses have this field in the simulator.
+    #[inline]
+    pub fn throttle_time(&self) -> Micros {
+        match self {
+            Response::Produce(response) => response.throttle_time,
+            Response::Fetch(response) => response.throttle_time,
+            _ => Micros::ZERO,
+        }
+    }
+
+    /// Sets `throttle_time_ms`, if the response has that field.
+    pub(crate) fn set_throttle_time(&mut self, throttle_time: Micros) {
+        match self {
+            Response::Produce(response) => response.throttle_time = throttle_time,
+            Response::Fetch(response) => response.throttle_time = throttle_time,
+            _ => {}
+        }
+    }
+
+    /// Returns whether a response of this version is sent before its throttle time, not after it (KIP-219,
+    /// `shouldClientThrottle`).
+    pub(crate) fn precedes_throttle(&self, version: i16) -> bool {
+        matches!((self, version), (Response::Produce(_), 6..) | (Response::Fetch(_), 8..))
+    }
+
     /// Returns the error, if this response rejects an admin request.
     pub fn refusal(&self) -> Option<&OperatorError> {
         match self {
@@ -378,6 +408,7 @@ impl Response {
             Response::DeleteTopics(response) => response.outcome.as_ref().err(),
             Response::CreatePartitions(response) => response.outcome.as_ref().err(),
             Response::IncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
+            Response::AlterClientQuotas(response) => response.outcome.as_ref().err(),
             Response::ElectLeaders(response) => response.outcome.as_ref().err(),
             Response::UpdateFeatures(response) => response.outcome.as_ref().err(),
             Response::AlterPartitionReassignments(response) => response.outcome.as_ref().err(),

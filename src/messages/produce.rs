@@ -14,7 +14,7 @@
 //!
 //! Records use message format v1 up to version 2 of the request, and format v2 from version 3 on.
 //!
-//! Left out: record errors of version 8 (KIP-467), throttle time (no quotas).
+//! Left out: record errors of version 8 (KIP-467).
 
 use super::fetch::CurrentLeader;
 use crate::era::Release;
@@ -85,6 +85,8 @@ pub struct ProduceRequest {
 pub struct ProduceResponse {
     /// The result for each partition, in request order.
     pub partitions: Vec<ProduceOutcome>,
+    /// How long the broker delays the producer because it is above a quota.
+    pub throttle_time: Micros,
 }
 
 /// The result of producing one batch.
@@ -118,6 +120,11 @@ impl ProduceRequest {
 }
 
 impl ProduceResponse {
+    /// Creates a produce response with the given results and no throttle time.
+    pub fn of(partitions: Vec<ProduceOutcome>) -> ProduceResponse {
+        ProduceResponse { partitions, throttle_time: Micros::ZERO }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 48 * self.partitions.len() as u64

@@ -14,6 +14,7 @@ use super::records::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
 };
 use super::version::MetadataVersion;
+use crate::common::client_quota::CLIENTS;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,
     TopicPartition,
@@ -274,6 +275,14 @@ impl MetadataImage {
     /// Returns the settings that are set explicitly on a topic.
     pub fn topic_settings(&self, topic: Topic) -> Option<&Settings> {
         self.configs.get(&(ConfigResourceType::Topic, topic.name().into()))
+    }
+
+    /// Returns the client quotas, each with the name of its entity, such as `clients/<default>`. The simulator stores
+    /// them as the settings of a resource of unknown type, where Kafka has a ClientQuotaRecord.
+    pub fn client_quotas(&self) -> impl Iterator<Item = (&Arc<str>, &Settings)> {
+        let all = self.configs.iter().filter(|((kind, _), _)| *kind == ConfigResourceType::Unknown);
+        all.map(|((_, entity), settings)| (entity, settings))
+            .filter(|(entity, _)| entity.starts_with(CLIENTS))
     }
 
     /// Applies a metadata record to the image, and returns what it changed.

@@ -2,6 +2,7 @@
 //! (`metadata/src/main/resources/common/metadata/*.json`). `src/messages/flexible.rs` explains the field syntax.
 //!
 //! Left out: client quotas, ACLs, SCRAM credentials and delegation tokens (api keys 10, 11, 14, 18, 19, 22 and 26).
+//! The simulator stores client quotas in ConfigRecords.
 
 use super::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::ids::{

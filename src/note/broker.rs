@@ -112,5 +112,16 @@ notes! {
             /// The partition that the thread was compacting.
             partition: TopicPartition,
         },
+        /// The broker started to throttle a client that is above a quota, or its throttle time has more than doubled.
+        ClientThrottled {
+            /// The `client.id` of the client.
+            client_id: Arc<str>,
+            /// The name of the quota, such as `producer_byte_rate`.
+            quota: &'static str,
+            /// How long the broker delays the client.
+            throttle_time: Micros,
+            /// Whether the broker holds the response. Otherwise it responds at once and mutes the connection.
+            holds_response: bool,
+        },
     }
 }

@@ -90,7 +90,7 @@ pub(super) fn respond_from(
         log_start_offset,
     };
     let partitions = partitions(sent).into_iter().zip(results).map(outcome).collect();
-    bench.answer(sent, ProduceResponse { partitions });
+    bench.answer(sent, ProduceResponse::of(partitions));
 }
 
 /// Returns the `send()` calls that have been acknowledged since this function was last called, each with its base

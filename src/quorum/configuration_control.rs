@@ -6,9 +6,11 @@
 use super::topic_control::{Outcome, decide};
 use super::{ControllerResult, QuorumController};
 use crate::command::refuse;
+use crate::common::client_quota::ClientQuota;
 use crate::config::{Reconfiguration, reconfiguration};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
+use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use crate::messages::incremental_alter_configs::{
     ConfigResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
@@ -25,6 +27,18 @@ type Changes = BTreeMap<String, Option<String>>;
 pub(super) fn record(of: (ConfigResourceType, &str), name: &str, value: Option<&str>) -> MetadataRecord {
     let (resource_type, resource_name) = (of.0, of.1.into());
     ConfigRecord { resource_type, resource_name, name: name.into(), value: value.map(Into::into) }.into()
+}
+
+/// Handles an AlterClientQuotas request (`ClientQuotaControlManager`).
+pub(super) fn alter_client_quotas(request: &AlterClientQuotasRequest) -> ControllerResult {
+    let entity = ClientQuota::entity(request.client_id.as_deref());
+    let records = request.settings.iter().map(|(name, value)| {
+        if let Err(message) = ClientQuota::validate(name, value.as_deref()) {
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        Ok(record((ConfigResourceType::Unknown, &entity), name, value.as_deref()))
+    });
+    decide(records.collect(), |outcome| AlterClientQuotasResponse { outcome }.into())
 }
 
 impl QuorumController {

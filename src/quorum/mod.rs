@@ -19,7 +19,7 @@
 //! | [`placement`]           | replica placement                                         |
 //! | [`server`]              | the process of a controller-only node                     |
 //!
-//! Left out: quotas, policies, ACLs, log directory failures.
+//! Left out: the controller mutation quota, policies, ACLs, log directory failures.
 
 mod cluster_control;
 mod configuration_control;
@@ -325,6 +325,7 @@ impl QuorumController {
             Request::DeleteTopics(request) => self.delete_topic(&request),
             Request::CreatePartitions(request) => self.create_partitions(request, env),
             Request::IncrementalAlterConfigs(request) => self.alter_configs(&request),
+            Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),
             Request::ElectLeaders(request) => self.elect_leaders(&request),
             Request::UpdateFeatures(request) => self.update_features(&request, raft, env),
             Request::AlterPartitionReassignments(request) => self.alter_reassignments(&request),

@@ -1,5 +1,11 @@
-//! The rate measurement that client quotas and replication throttles share.
+//! The measurements behind quotas: the sampled rate that client quotas and replication throttles share, and the throttle
+//! times of clients.
 
+mod double;
 mod rate;
+mod replay;
+mod usage;
 
 pub(crate) use rate::Rate;
+pub use replay::QuotaReplay;
+pub(crate) use usage::{Charge, Throttle, Usage};

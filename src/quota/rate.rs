@@ -4,6 +4,7 @@
 //! all samples, divided by a window that begins at the start of the oldest sample. Like Kafka, this file measures time
 //! in whole milliseconds.
 
+use super::double::Double;
 use crate::config::QuotaWindow;
 use crate::rules::rate_samples::RateSamples;
 use crate::time::{Micros, Time};
@@ -74,22 +75,33 @@ impl Rate {
 
     /// Returns whether the rate is above `limit` per second. Like every measurement, this empties expired samples.
     pub(crate) fn exceeds(&mut self, limit: u64, now: Time) -> bool {
-        self.excess(limit, now) > 0
+        let (sum, window_ms) = self.measure(now);
+        sum * 1000 > u128::from(limit) * window_ms
     }
 
     /// Returns the delay after which the rate would be down to `limit` per second, rounded to whole milliseconds
     /// (`QuotaUtils.throttleTime`). The delay is zero if the rate is within the limit.
     pub(crate) fn throttle_time(&mut self, limit: u64, now: Time) -> Micros {
-        let (excess, limit) = (self.excess(limit, now).max(0), i128::from(limit.max(1)));
+        let ((sum, window_ms), limit) = (self.measure(now), u128::from(limit.max(1)));
+        let excess = (sum * 1000).saturating_sub(limit * window_ms);
+        let (millis, remainder) = (excess / limit, excess % limit);
+        let rounds_up = if 2 * remainder == limit {
+            let (window, limit) = (Double::of(window_ms), Double::of(limit));
+            let rate = Double::of(sum).divided_by(window.divided_by(Double::of(1000)));
+            let in_kafka = rate.minus(limit).map(|excess| excess.divided_by(limit).times(window));
+            in_kafka >= Some(Double::scaled(2 * millis + 1, -1))
+        } else {
+            2 * remainder > limit
+        };
         // Kafka sends the throttle time as a 32-bit number of milliseconds.
-        Micros::from_millis(((2 * excess + limit) / (2 * limit)).min(i128::from(i32::MAX)) as i64)
+        Micros::from_millis(i32::try_from(millis + u128::from(rounds_up)).unwrap_or(i32::MAX).into())
     }
 
-    /// Returns by how much the sum of the samples exceeds what `limit` allows in the window, in thousandths.
-    fn excess(&mut self, limit: u64, now: Time) -> i128 {
+    /// Returns the sum of the samples, or zero if it is negative, and the length of the window in milliseconds.
+    fn measure(&mut self, now: Time) -> (u128, u128) {
         let window_ms = self.window_ms(now.millis());
         let sum: i128 = self.samples.iter().map(|sample| i128::from(sample.sum)).sum();
-        (sum * 1000).saturating_sub(i128::from(limit).saturating_mul(i128::from(window_ms)))
+        (u128::try_from(sum).unwrap_or(0), window_ms.into())
     }
 
     /// Empties the expired samples, and returns the length of the window in milliseconds.
@@ -133,6 +145,15 @@ mod tests {
         assert!(!rate.exceeds(1000, at(0)));
         rate.record(2500, at(0));
         assert_eq!(rate.throttle_time(1000, at(0)).millis(), 2500);
+    }
+
+    #[test]
+    fn half_a_millisecond_is_rounded_as_in_floating_point() {
+        for (bytes, millis) in [(600_025, 2001), (601_625, 2032)] {
+            let mut rate = Rate::new(WINDOW, RateSamples::ExpireByStart);
+            rate.record(bytes, at(0));
+            assert_eq!(rate.throttle_time(50_000, at(0)).millis(), millis);
+        }
     }
 
     #[test]

@@ -465,6 +465,9 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
     }
+    if response.throttle_time().0 > 0 {
+        hash.put(response.throttle_time().0);
+    }
 }
 
 /// Hashes a ZooKeeper watch event.

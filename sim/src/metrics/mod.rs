@@ -45,6 +45,8 @@ pub const OF_PRODUCERS: &[&str] = &[
     "batch-size-avg",
     "batch-size-max",
     "compression-rate-avg",
+    "produce-throttle-time-avg",
+    "produce-throttle-time-max",
 ];
 /// Names of a consumer's metrics.
 pub const OF_CONSUMERS: &[&str] = &[
@@ -55,6 +57,8 @@ pub const OF_CONSUMERS: &[&str] = &[
     "records-lag-max",
     "fetch-latency-avg",
     "fetch-latency-max",
+    "fetch-throttle-time-avg",
+    "fetch-throttle-time-max",
     // Metrics of consumer group members.
     "assigned-partitions",
     "rebalance-total",
@@ -176,6 +180,8 @@ struct Sensors {
     retries: Sensor,
     /// Request latency in microseconds. The metric is reported in milliseconds, with three decimals.
     latency: Sampled,
+    /// The throttle time of each response that a client has received, in milliseconds.
+    throttle_time: Sampled,
     lag: Sampled,
     /// The number of records in each produce request.
     per_request: Sampled,
@@ -369,6 +375,7 @@ impl Metrics {
     fn on_response(&mut self, at: Time, asker: NodeId, by: NodeId, response: &Response) {
         let sensors = &mut self.nodes[usize::from(asker.0)];
         sensors.group.on_response(response);
+        sensors.throttle_time.record(response.throttle_time().millis(), at);
         let is_it = |(to, api, _): &(NodeId, ApiKey, Time)| *to == by && Some(*api) == response.api();
         if let Some(index) = sensors.in_flight.iter().position(is_it) {
             let (.., since) = sensors.in_flight.remove(index);
@@ -466,6 +473,8 @@ impl Metrics {
             // Request latency is measured in microseconds, but reported in milliseconds.
             "request-latency-avg" | "fetch-latency-avg" => latency.average(now).map(|value| value / 1000),
             "request-latency-max" | "fetch-latency-max" => latency.largest(now).map(|value| value / 1000),
+            "produce-throttle-time-avg" | "fetch-throttle-time-avg" => sensors.throttle_time.average(now),
+            "produce-throttle-time-max" | "fetch-throttle-time-max" => sensors.throttle_time.largest(now),
             "records-lag-max" => lag.largest(now),
             "records-per-request-avg" => sensors.per_request.average(now),
             "batch-size-avg" => sensors.batch_size.average(now),

@@ -153,6 +153,9 @@ pub fn request(request: &Request, era: &Era) -> String {
             ConfigResource::Broker(Some(broker)) => format!("broker {broker}"),
             ConfigResource::Broker(None) => "all brokers".to_owned(),
         },
+        Request::AlterClientQuotas(request) => {
+            request.client_id.as_deref().unwrap_or("the default client").to_owned()
+        }
         Request::AddRaftVoter(request) => format!("controller {}", request.voter.id),
         Request::RemoveRaftVoter(request) => format!("controller {}", request.voter),
         Request::UpdateFeatures(request) => format!("{} {}", request.feature, request.level),
@@ -227,6 +230,9 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Err(error) => format!("{} {}", outcome.partition, error.name(era)),
         })),
         Response::Fetch(FetchResponse { error: Some(error), .. }) => error.name(era).to_owned(),
+        Response::Fetch(fetch) if fetch.partitions.is_empty() && fetch.throttle_time.0 > 0 => {
+            format!("empty, throttled for {} ms", fetch.throttle_time.millis())
+        }
         Response::Fetch(fetch) if fetch.partitions.is_empty() => "no changes".to_owned(),
         Response::Fetch(fetch) => {
             joined(fetch.partitions.iter().map(|part| match (part.error, part.diverging_epoch) {
@@ -345,6 +351,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         Response::CreateTopics(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::DeleteTopics(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::CreatePartitions(answer) => quorum_lines::outcome(&answer.outcome, era),
+        Response::AlterClientQuotas(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::IncrementalAlterConfigs(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::AddRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::RemoveRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),

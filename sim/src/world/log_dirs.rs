@@ -6,6 +6,7 @@ use super::facts::LifeEvent;
 use super::faults::Code;
 use super::nodes::Process;
 use crate::disk::VolumeFault;
+use kafka::admin::Operator;
 use kafka::command::Command;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
@@ -50,9 +51,14 @@ impl World {
         broker: NodeId,
         request: AlterReplicaLogDirsRequest,
     ) -> Command {
+        self.operator_mut(operator).prepare_move(broker, request)
+    }
+
+    /// Returns the admin tools that run on `operator`, to prepare a command.
+    pub(crate) fn operator_mut(&mut self, operator: NodeId) -> &mut Operator {
         match Arc::make_mut(&mut self.nodes.slots[usize::from(operator.0)].process) {
-            Process::Operator(tools) => tools.prepare_move(broker, request),
-            _ => panic!("only the admin tools can move a replica"),
+            Process::Operator(tools) => tools,
+            _ => panic!("{operator} does not run the admin tools"),
         }
     }
 }

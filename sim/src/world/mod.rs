@@ -33,6 +33,7 @@ use kafka::time::{Micros, Time};
 use kafka::zookeeper::ZooKeeper;
 use nodes::{NodeSlot, Nodes, Process, Status};
 use spec::{NodeKind, NodeSpec, WorldSpec};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The options of a simulation run: its seed, whether its events are recorded, and whether correctness properties are
@@ -95,8 +96,13 @@ impl World {
             .map(|index| NodeId(index as u16))
             .collect();
         let quorum = quorum(spec);
+        let client_ids = Arc::new(client_ids(spec));
         World::with_processes(spec, options, |node, node_spec| {
-            process(node, node_spec, &brokers, quorum.as_ref())
+            let mut process = process(node, node_spec, &brokers, quorum.as_ref());
+            if let Process::Broker(broker) = &mut process {
+                broker.set_client_ids(Arc::clone(&client_ids));
+            }
+            process
         })
     }
 
@@ -311,6 +317,19 @@ impl World {
         let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
         self.kernel.scheduler.calendar.add(key, node, command);
     }
+}
+
+/// Returns the client id of each producer and consumer: its `client.id`, or else its name.
+fn client_ids(spec: &WorldSpec) -> BTreeMap<NodeId, Arc<str>> {
+    let client_id = |(index, node): (usize, &NodeSpec)| {
+        let own = match &node.kind {
+            NodeKind::Producer(config) => config.client_id.clone(),
+            NodeKind::Consumer(config) => config.group.client.clone(),
+            _ => return None,
+        };
+        Some((NodeId(index as u16), own.unwrap_or_else(|| node.name.as_str().into())))
+    };
+    spec.nodes.iter().enumerate().filter_map(client_id).collect()
 }
 
 /// Returns the configuration of the KRaft quorum, or `None` if the cluster has no KRaft controllers.

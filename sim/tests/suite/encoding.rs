@@ -408,7 +408,7 @@ fn responses() -> Vec<Response> {
         log_append_time: None,
         log_start_offset: None,
     };
-    let produce = ProduceResponse { partitions: vec![outcome] };
+    let produce = ProduceResponse::of(vec![outcome]);
     let produced = variations!(
         produce,
         partitions[0].partition = partition(1),

@@ -256,6 +256,13 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("bad value", Quorum, set(Some("t"), "segment.ms", "x"), InvalidConfig),
             ("static setting", Quorum, set(None, "broker.rack", "a"), InvalidRequest),
         ],
+        ApiKey::AlterClientQuotas => {
+            let quota = |name: &str, value: &str| alter_client_quotas::AlterClientQuotasRequest { client_id: None, settings: [(name.to_owned(), Some(value.to_owned()))].into() }.into();
+            vec![
+                ("unknown quota", Quorum, quota("none", "1"), InvalidRequest),
+                ("zero", Quorum, quota("producer_byte_rate", "0"), InvalidRequest),
+            ]
+        }
         ApiKey::AlterPartitionReassignments => vec![
             ("not the controller", Standby, reassign("t-0", None), NotController),
             ("nothing to cancel", Controller, reassign("t-0", None), NoReassignmentInProgress),

@@ -89,6 +89,9 @@ impl ReplicaManager {
         // Limit `max_bytes` to the broker's maximum fetch size. Limit `min_bytes` too, because otherwise the response
         // could never reach `min_bytes`.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
+        if let Some(quotas) = &self.client_quotas {
+            request.max_bytes = quotas.limit_fetch(reply_to, request.max_bytes, env);
+        }
         request.min_bytes = request.min_bytes.min(request.max_bytes);
         if self.is_halted() {
             return;
@@ -238,6 +241,16 @@ impl ReplicaManager {
     }
 
     fn respond(&mut self, fetch: &DelayedFetch, mut response: FetchResponse, env: &mut Env<'_>) {
+        if let Some(quotas) = &mut self.client_quotas
+            && fetch.follower().is_none()
+            && quotas.withholds_fetch(
+                fetch.reply_to,
+                self.fetch_sessions.pruned_size(fetch.context, &response),
+                env,
+            )
+        {
+            return self.reply(fetch.reply_to, fetch.context.throttled_response(), env);
+        }
         if fetch.context == FetchContext::Full {
             // A full fetch can evict another fetch session, which would lose the follower's last fetch time that is
             // stored there. First copy these times to the leader's state for each partition.

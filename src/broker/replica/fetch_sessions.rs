@@ -20,7 +20,6 @@
 //!
 //! - Up to 2.4, Kafka can evict active sessions as unused (KAFKA-9137).
 //! - From 3.8 on, Kafka has eight caches, each with an eighth of the slots (KAFKA-9401).
-//! - Throttling.
 
 use super::fetch_read::CheckedPartition;
 use crate::config::BrokerConfig;
@@ -128,6 +127,17 @@ pub(in crate::broker) enum FetchContext {
     Incremental(FetchMetadata),
 }
 
+impl FetchContext {
+    /// Returns the empty response to a fetch that a client quota throttles. It neither creates nor changes a session.
+    pub(super) fn throttled_response(self) -> FetchResponse {
+        let session = match self {
+            FetchContext::Incremental(metadata) => metadata.session,
+            FetchContext::Sessionless | FetchContext::Full => FetchMetadata::NO_SESSION,
+        };
+        FetchResponse { session, ..FetchResponse::of(Vec::new()) }
+    }
+}
+
 impl FetchSessions {
     /// Creates an empty session cache.
     pub fn new(config: &BrokerConfig, rules: &Rules) -> FetchSessions {
@@ -210,6 +220,14 @@ impl FetchSessions {
         let partitions = Arc::clone(session.requested.get_or_insert_with(listed));
         let requested = RequestedPartitions { partitions, standing: Some(Arc::clone(&session.watched)) };
         Ok((FetchContext::Incremental(metadata), requested))
+    }
+
+    /// Returns the size that a response has after [`FetchSessions::prune`], without changing the session.
+    pub fn pruned_size(&self, context: FetchContext, response: &FetchResponse) -> u64 {
+        let Some(session) = self.at_request(context) else { return response.wire_size() };
+        let mut pruned = response.clone();
+        session.clone().prune(&mut pruned, self.order);
+        pruned.wire_size()
     }
 
     /// Removes unchanged partitions from a response and sets its session id. Creates the session for a full fetch.

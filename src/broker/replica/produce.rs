@@ -443,7 +443,7 @@ impl ReplicaManager {
                     outcome
                 };
                 let partitions = produce.batches.into_iter().map(with_leader).collect();
-                self.reply(reply_to, ProduceResponse { partitions }, env);
+                self.reply(reply_to, ProduceResponse::of(partitions), env);
             }
             Recipient::Owner(owner, ticket) => {
                 let results = produce.batches.into_iter().map(|batch| (owner, ticket, batch.outcome.result));

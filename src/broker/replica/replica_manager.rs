@@ -18,6 +18,7 @@
 //!
 //! Left out: quotas.
 
+use crate::broker::client_quotas::ClientQuotas;
 use crate::broker::control::alter_partition_queue::AlterPartitionQueue;
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::replica::delete_records::DelayedDeleteRecords;
@@ -79,6 +80,8 @@ pub struct ReplicaManager {
     pub(in crate::broker) produces: Purgatory<DelayedProduce>,
     pub(in crate::broker) fetches: Purgatory<DelayedFetch>,
     pub(in crate::broker) fetch_sessions: FetchSessions,
+    /// The client quotas, once a quota has been set.
+    pub(in crate::broker) client_quotas: Option<Box<ClientQuotas>>,
     pub(in crate::broker) deletes: Purgatory<DelayedDeleteRecords>,
     /// The results of completed log appends, kept until the coordinator that requested each append collects its result.
     /// Each entry is (coordinator, id of the append, offset or error).
@@ -182,6 +185,7 @@ impl ReplicaManager {
             logs: None,
             directories: LogDirectories::default(),
             moves: ReplicaMoves::default(),
+            client_quotas: ClientQuotas::at_start(config, era),
             producers_checked: Time::ZERO,
             metadata: MetadataCache::default(),
             config: Arc::clone(config),

@@ -77,7 +77,8 @@ impl NetworkClient {
         // in-flight requests. Other connections are ranked by the time of the last connection attempt.
         let ready = |index: &usize| {
             let connection = &self.connections[*index];
-            connection.can_send(max_in_flight).then_some(connection.in_flight.len() as u64)
+            (connection.can_send(max_in_flight) && !self.is_throttled(*index, env.now))
+                .then_some(connection.in_flight.len() as u64)
         };
         let idle = |index: &usize| {
             let connection = &self.connections[*index];

@@ -17,6 +17,8 @@ pub mod metadata_replicas;
 pub mod missing_producer_ids;
 pub mod producer_id_source;
 pub mod producer_snapshot;
+pub mod quota_fetch_size;
+pub mod quota_response;
 pub mod rate_samples;
 pub mod recovered_epochs;
 pub mod recovered_point;

@@ -9,9 +9,9 @@ rule! {
     /// When a sample of the rate that a quota or a replication throttle measures expires.
     RateSamples("rate-samples", Answering) {
         /// A sample expires when its start is older than the whole window, even if it has newer values.
-        ExpireByStart("expire-by-start", "before apache/kafka#15889", [(Release::FIRST, Release::new(3, 8, 0))]),
+        ExpireByStart("expire-by-start", "before PR 15889", [(Release::FIRST, Release::new(3, 8, 0))]),
         /// A sample expires when its last value is older than the whole window. The broker keeps one more sample.
-        ExpireByLastValue("expire-by-last-value", "apache/kafka#15889", [(Release::new(3, 8, 0), Release::NEXT)]),
+        ExpireByLastValue("expire-by-last-value", "PR 15889", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }
 

@@ -38,6 +38,8 @@ pub mod retry_at_new_leader;
 pub mod same_sequence;
 pub mod setup_timeout;
 pub mod silent_broker;
+pub mod throttled_client;
+pub mod throttled_timeout;
 pub mod transactional_errors;
 pub mod unanswered_batch;
 pub mod unconfirmed_epoch;

@@ -27,6 +27,7 @@ impl OversizedChange {
             | ApiKey::DeleteTopics
             | ApiKey::CreatePartitions
             | ApiKey::IncrementalAlterConfigs
+            | ApiKey::AlterClientQuotas
             | ApiKey::UpdateFeatures
             | ApiKey::AlterPartitionReassignments => true,
             ApiKey::ElectLeaders => self == OversizedChange::Refuses,

@@ -58,7 +58,7 @@ fn unknown(number: u64) -> String {
 
 /// Calls `visit` on every step of a scenario, including the steps nested in `when` steps. Some steps are wrapped in
 /// `may_miss`, which allows a step to have no effect. For those, `visit` receives the inner step.
-pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
+pub(in crate::scenario) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
     for step in steps {
         match step.bare_mut() {
             Step::When(when) => each_step(&mut when.steps, visit),

@@ -10,6 +10,7 @@
 pub(in crate::scenario) mod admin;
 pub(in crate::scenario) mod applications;
 pub(in crate::scenario) mod author;
+mod client_quotas;
 pub(in crate::scenario) mod disks;
 pub(in crate::scenario) mod groups;
 pub(in crate::scenario) mod links;
@@ -41,8 +42,8 @@ use std::borrow::Cow;
 
 // The argument types of the scenario steps.
 pub use {
-    admin::*, applications::*, disks::*, groups::*, links::*, log_dirs::*, machines::*, messages::*,
-    operators::*, quorum::*, records::*, time::*, transactions::*,
+    admin::*, applications::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*, machines::*,
+    messages::*, operators::*, quorum::*, records::*, time::*, transactions::*,
 };
 
 /// The kind of action that a scenario step performs.
@@ -530,5 +531,8 @@ verbs! {
         /// Configures the records that later `produce` and `workload` steps send: their `timestamp`, their `keys`, and
         /// the percentage of `tombstones` among them.
         Records(Records) = "records", Application;
+        /// Sets or removes the quotas of the client id `client_id`, or the default quotas of all client ids. Each
+        /// broker enforces a quota separately.
+        SetQuota(SetQuota) = "set_quota", Operator;
     }
 }

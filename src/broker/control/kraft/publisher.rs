@@ -7,6 +7,7 @@
 use super::KRaftControl;
 use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
+use crate::common::client_quota::Limits;
 use crate::config::{BrokerConfig, Reconfiguration, TopicConfig, reconfiguration};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
@@ -28,7 +29,7 @@ pub(super) struct Changes {
     partitions: BTreeSet<TopicPartition>,
     removed: Vec<TopicPartition>,
     settings: BTreeSet<Topic>,
-    /// Whether any dynamic broker config has changed. Broker configs provide the defaults for topic configs.
+    /// Whether a dynamic broker config or a client quota has changed. Broker configs have the defaults for topics.
     defaults: bool,
 }
 
@@ -208,6 +209,11 @@ impl KRaftControl {
         let mut settings = changes.settings;
         if changes.defaults {
             self.configs.read_defaults(data, &self.image, env);
+            let quotas = self.image.client_quotas().map(|(entity, settings)| {
+                let settings = settings.iter().map(|(name, value)| (&**name, &**value));
+                (Arc::clone(entity), Limits::read(settings, data.era.release))
+            });
+            data.set_client_quotas(quotas.collect());
             settings.extend(self.image.topic_ids.keys());
         }
         let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect();

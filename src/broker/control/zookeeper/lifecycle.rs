@@ -26,6 +26,7 @@
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::{TopicConfigs, TopicRead};
 use crate::broker::data_plane::DataPlane;
+use crate::common::client_quota::{CLIENTS, Limits};
 use crate::ids::BrokerEpoch;
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::node::{Env, ExitReason};
@@ -205,6 +206,12 @@ impl ZooKeeperControl {
                 if *unclean_announced {
                     let controller = Arc::make_mut(&mut self.controller);
                     controller.on_unclean_enabled(*topic, &mut self.session, env);
+                }
+            }
+            for (entity, settings) in std::mem::take(&mut Arc::make_mut(&mut self.configs).read_entities) {
+                if entity.starts_with(CLIENTS) {
+                    let settings = settings.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+                    data.set_client_quota(entity, Limits::read(settings, data.era.release));
                 }
             }
             self.requests.on_configs_read(&read);

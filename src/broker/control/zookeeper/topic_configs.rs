@@ -3,9 +3,11 @@
 //! 1. At start-up the broker reads all of `/config/topics`.
 //! 2. It watches `/config/changes`. Each new notification there names a topic, whose config is then read again.
 //! 3. Before it creates a log, it reads the topic's config, because a new topic causes no notification.
+//! 4. A notification can also name another entity, such as a client with quotas. Notifications are never removed, so a
+//!    broker that starts finds every such entity through them.
 //!
-//! Left out: configs of brokers, clients and users; removal of notifications after 15 minutes; validation of a topic's
-//! config against the message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
+//! Left out: configs of brokers and users; removal of notifications after 15 minutes; validation of a topic's config
+//! against the message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
 use crate::config::TopicConfig;
@@ -18,6 +20,9 @@ use crate::zookeeper::znode::{self, CONFIG_CHANGES, TOPIC_CONFIGS, ZnodeData};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// The settings in a config znode, by name.
+type EntityConfig = Arc<BTreeMap<String, String>>;
+
 /// A broker's cache of the topic configs in ZooKeeper.
 #[derive(Clone, Debug)]
 pub struct TopicConfigs {
@@ -29,6 +34,10 @@ pub struct TopicConfigs {
     pending_reads: BTreeMap<Ticket, PendingRead>,
     /// The topics whose configs must still be read, in this ZooKeeper session or the next.
     wanted: BTreeSet<Topic>,
+    /// The entities other than topics whose configs must still be read, such as `clients/<default>`.
+    wanted_entities: BTreeSet<Arc<str>>,
+    /// The configs of such entities that were read, and that the broker has not applied yet.
+    pub(super) read_entities: Vec<(Arc<str>, EntityConfig)>,
 }
 
 #[derive(Clone, Debug)]
@@ -39,6 +48,8 @@ enum PendingRead {
     Notifications(Vec<i64>),
     /// A read of these topics' configs. `announced` is true if a change notification caused the read.
     Topics { topics: Vec<Topic>, announced: bool },
+    /// A read of the configs of these entities, which are not topics.
+    Entities(Vec<Arc<str>>),
 }
 
 impl ConfigRepository for TopicConfigs {
@@ -67,6 +78,8 @@ impl TopicConfigs {
             last_change: -1,
             pending_reads: BTreeMap::new(),
             wanted: BTreeSet::new(),
+            wanted_entities: BTreeSet::new(),
+            read_entities: Vec::new(),
         }
     }
 
@@ -100,6 +113,17 @@ impl TopicConfigs {
         self.pending_reads.insert(ticket, PendingRead::Topics { topics, announced });
     }
 
+    /// Starts reading the configs of all entities in `wanted_entities`.
+    fn read_wanted_entities(&mut self, session: &mut Session, env: &mut Env<'_>) {
+        if self.wanted_entities.is_empty() {
+            return;
+        }
+        let ops = self.wanted_entities.iter().map(|entity| get(format!("/config/{entity}").into())).collect();
+        let ticket = session.submit(SessionUser::Broker, ops, env);
+        self.pending_reads
+            .insert(ticket, PendingRead::Entities(self.wanted_entities.iter().cloned().collect()));
+    }
+
     /// Sets a watch on `/config/changes`, and processes the notifications that already exist.
     pub fn watch(&mut self, session: &mut Session, env: &mut Env<'_>) {
         let children = Op::GetChildren { path: CONFIG_CHANGES.into(), watch: true };
@@ -113,6 +137,7 @@ impl TopicConfigs {
         self.watch(session, env);
         let wanted = std::mem::take(&mut self.wanted).into_iter().collect();
         self.read_topics(wanted, true, session, env);
+        self.read_wanted_entities(session, env);
     }
 
     /// Handles a watch event if it is for `/config/changes`.
@@ -151,10 +176,26 @@ impl TopicConfigs {
                     }
                     self.last_change = self.last_change.max(*number);
                     if let Ok(OpResult::Data(ZnodeData::ConfigChange(entity), _)) = result {
-                        changed.extend(entity.strip_prefix("topics/").map(Topic::new));
+                        match entity.strip_prefix("topics/") {
+                            Some(topic) => changed.insert(Topic::new(topic)),
+                            None => self.wanted_entities.insert(Arc::clone(entity)),
+                        };
                     }
                 }
                 self.read_topics(changed.into_iter().collect(), true, session, env);
+                self.read_wanted_entities(session, env);
+            }
+            Some(PendingRead::Entities(entities)) => {
+                for (entity, result) in entities.into_iter().zip(outcome) {
+                    let settings = match result {
+                        Ok(OpResult::Data(ZnodeData::Config(settings), _)) => settings,
+                        // The entity's config is read again in the next ZooKeeper session.
+                        Err(ZkError::SessionExpired) => continue,
+                        _ => Arc::default(),
+                    };
+                    self.wanted_entities.remove(&entity);
+                    self.read_entities.push((entity, settings));
+                }
             }
             Some(PendingRead::Topics { topics, announced }) => {
                 return self.cache_configs(topics, announced, outcome);

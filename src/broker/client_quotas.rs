@@ -1,0 +1,316 @@
+//! Enforces client quotas on one broker (`ClientQuotaManager`, `ThrottledChannel`).
+//!
+//! 1. The quota of a client id is its own, or else that of the default client, or else `quota.producer.default` or
+//!    `quota.consumer.default`. All clients with the same id share one rate.
+//! 2. A request counts when its response is ready, even if the client has disconnected by then.
+//! 3. If the client is then above a quota, the broker either holds the response for the throttle time, or responds at
+//!    once and mutes the connection (rule `quota-response`). A request that arrives on a muted connection waits here.
+//!
+//! Left out: quotas of users, because connections have no principal; quotas for admin tools; the throttle time in
+//! responses other than Produce and Fetch, whose connections are muted all the same.
+
+use super::Broker;
+use super::apis::RequestContext;
+use crate::common::client_quota::{ClientQuota, Limits};
+use crate::config::{BrokerConfig, QuotaWindow};
+use crate::era::Era;
+use crate::ids::{ConnectionId, NodeId};
+use crate::messages::produce::Acks;
+use crate::messages::{Request, Response};
+use crate::node::{Effect, Env, ReplyTo};
+use crate::note::{BrokerNote, Note};
+use crate::quota::{Charge, Throttle, Usage};
+use crate::rules::quota_response::QuotaResponse;
+use crate::time::{Micros, Time};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The throttle time up to which its growth is not reported.
+const SHORT_THROTTLE: Micros = Micros::from_millis(1000);
+
+/// A broker's client quotas. A broker has them only after a quota was set.
+#[derive(Clone, Debug)]
+pub(in crate::broker) struct ClientQuotas {
+    era: Arc<Era>,
+    window: QuotaWindow,
+    /// The limits from `quota.producer.default` and `quota.consumer.default`.
+    static_default: Limits,
+    /// The dynamic quotas, by the name under which they are stored ([`ClientQuota::entity`]).
+    entities: BTreeMap<Arc<str>, Limits>,
+    /// The clients that have sent a request, by client id.
+    clients: BTreeMap<Arc<str>, Client>,
+    /// The clients' requests that are being handled.
+    in_progress: BTreeMap<ReplyTo, InProgress>,
+    /// The sender, thread time and start of the request that the broker receives next.
+    next_request: Option<(NodeId, Micros, Time)>,
+    /// The connections that wait for the end of a throttle time.
+    throttled: BTreeMap<ConnectionId, ThrottledChannel>,
+}
+
+#[derive(Clone, Debug)]
+struct Client {
+    limits: Limits,
+    usage: Usage,
+    /// The end of the client's latest throttle time, and the throttle time that was last reported.
+    reported: Option<(Time, Micros)>,
+}
+
+#[derive(Clone, Debug)]
+struct InProgress {
+    client_id: Arc<str>,
+    /// What the request counts towards the quotas, or `None` once it has been counted.
+    charge: Option<Charge>,
+    throttle_time: Micros,
+}
+
+#[derive(Clone, Debug)]
+struct ThrottledChannel {
+    until: Time,
+    /// The response that the broker holds, before KIP-219.
+    response: Option<(ReplyTo, Response)>,
+    /// The requests that have arrived while the connection was muted.
+    unread: Vec<(RequestContext, Request)>,
+}
+
+impl ClientQuotas {
+    fn new(config: &BrokerConfig, era: &Arc<Era>) -> Box<ClientQuotas> {
+        Box::new(ClientQuotas {
+            era: Arc::clone(era),
+            window: config.quotas.client_window(),
+            static_default: config.quotas.client_defaults(),
+            entities: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            in_progress: BTreeMap::new(),
+            next_request: None,
+            throttled: BTreeMap::new(),
+        })
+    }
+
+    /// Returns the client quotas of a broker that starts, or `None` if its settings have no default quota.
+    pub fn at_start(config: &BrokerConfig, era: &Arc<Era>) -> Option<Box<ClientQuotas>> {
+        (config.quotas.client_defaults() != Limits::default()).then(|| ClientQuotas::new(config, era))
+    }
+
+    /// Returns the time at which the next throttle time ends.
+    pub fn deadline(&self) -> Option<Time> {
+        self.throttled.values().map(|channel| channel.until).min()
+    }
+
+    /// Returns the limits that apply to a client id.
+    fn limits_of(&self, client_id: &str) -> Limits {
+        let of = |client_id| self.entities.get(&ClientQuota::entity(client_id)).copied().unwrap_or_default();
+        of(Some(client_id)).or(of(None)).or(self.static_default)
+    }
+
+    /// Replaces the dynamic quotas. Kafka measures a kind of quota, for all clients, only once a quota of that kind is
+    /// set. The rates of the other kinds therefore start from zero.
+    fn reconfigure(&mut self, entities: BTreeMap<Arc<str>, Limits>) {
+        let in_use = self.entities.values().fold(self.static_default, |all, limits| all.or(*limits));
+        for quota in ClientQuota::ALL.iter().filter(|quota| in_use.get(**quota).is_none()) {
+            self.clients.values_mut().for_each(|client| client.usage.reset(*quota, &self.era.rules));
+        }
+        self.entities = entities;
+        let mut clients = std::mem::take(&mut self.clients);
+        clients.iter_mut().for_each(|(client_id, client)| client.limits = self.limits_of(client_id));
+        self.clients = clients;
+    }
+
+    /// Starts to track a client's request. Returns the request, unless it must wait because its connection is muted.
+    fn admit(&mut self, client_id: &Arc<str>, context: RequestContext, request: Request) -> Option<Request> {
+        let charge = match &request {
+            Request::Produce(produce) => {
+                Charge::Produce { bytes: produce.wire_size(), has_response: produce.acks != Acks::None }
+            }
+            Request::Fetch(_) => Charge::Fetch { bytes: 0 },
+            _ => Charge::Other,
+        };
+        if !self.clients.contains_key(client_id) {
+            let (limits, usage) = (self.limits_of(client_id), Usage::new(self.window, &self.era.rules));
+            self.clients.insert(Arc::clone(client_id), Client { limits, usage, reported: None });
+        }
+        if let Some((from, thread_time, at)) = self.next_request.take()
+            && from == context.from
+            && !matches!(charge, Charge::Produce { has_response: false, .. })
+            && let Some(client) = self.clients.get_mut(client_id)
+        {
+            client.usage.record_thread_time(thread_time, at);
+        }
+        if let Some(channel) = self.throttled.get_mut(&context.reply_to.connection) {
+            channel.unread.push((context, request));
+            return None;
+        }
+        let tracked = InProgress {
+            client_id: Arc::clone(client_id),
+            charge: Some(charge),
+            throttle_time: Micros::ZERO,
+        };
+        self.in_progress.insert(context.reply_to, tracked);
+        Some(request)
+    }
+
+    /// Returns `max_bytes` of a Fetch request, reduced to what the client's quota allows (rule `quota-fetch-size`).
+    pub fn limit_fetch(&self, request: ReplyTo, max_bytes: u32, env: &mut Env<'_>) -> u32 {
+        let client = self.in_progress.get(&request).map(|tracked| &self.clients[&tracked.client_id]);
+        let Some(limit) = client.and_then(|client| client.limits.get(ClientQuota::Fetch)) else {
+            return max_bytes;
+        };
+        let seconds = u64::from(self.window.samples - 1).saturating_mul(self.window.sample.millis() / 1000);
+        env.decide(self.era.rules.quota_fetch_size, |rule| {
+            rule.max_bytes(max_bytes, limit.saturating_mul(seconds))
+        })
+    }
+
+    /// Counts a Fetch response of this size. Returns whether the broker must send an empty response instead.
+    pub fn withholds_fetch(&mut self, request: ReplyTo, bytes: u64, env: &mut Env<'_>) -> bool {
+        self.charge(request, bytes, env) > Micros::ZERO && self.era.rules.quota_response.empties_fetches()
+    }
+
+    /// Counts a request towards its client's quotas unless it has been counted, and returns its throttle time.
+    fn charge(&mut self, request: ReplyTo, response_bytes: u64, env: &mut Env<'_>) -> Micros {
+        let Some(tracked) = self.in_progress.get_mut(&request) else { return Micros::ZERO };
+        let charge = match tracked.charge.take() {
+            None => return tracked.throttle_time,
+            Some(Charge::Fetch { .. }) => Charge::Fetch { bytes: response_bytes },
+            Some(charge) => charge,
+        };
+        let client = self.clients.get_mut(&tracked.client_id).expect("a tracked request has a client");
+        let Some(Throttle { time, quota }) = client.usage.charge(charge, client.limits, env.now) else {
+            return Micros::ZERO;
+        };
+        tracked.throttle_time = time;
+        let holds_response = env.decide(self.era.rules.quota_response, QuotaResponse::holds_response);
+        if client.should_report(time, self.window, env.now) {
+            let (client_id, quota) = (Arc::clone(&tracked.client_id), quota.name());
+            let throttled =
+                BrokerNote::ClientThrottled { client_id, quota, throttle_time: time, holds_response };
+            env.note(|| Note::Broker(throttled));
+        }
+        time
+    }
+
+    /// Counts the requests that the broker has completed in this step. Holds the responses or mutes the connections of
+    /// clients that are above a quota.
+    fn throttle_responses(&mut self, env: &mut Env<'_>) {
+        let mut index = 0;
+        while index < env.effects.len() && !self.in_progress.is_empty() {
+            let completed = match &env.effects[index] {
+                Effect::Reply { to, response } => Some((*to, response.wire_size())),
+                // The broker closes the connection if a Produce request with `acks=0` fails. Its bytes still count.
+                Effect::HangUp { connection } => {
+                    self.in_progress.keys().find(|to| to.connection == *connection).map(|to| (*to, 0))
+                }
+                _ => None,
+            };
+            index += 1;
+            let Some((to, bytes)) = completed else { continue };
+            let throttle_time = self.charge(to, bytes, env);
+            self.in_progress.remove(&to);
+            if throttle_time > Micros::ZERO
+                && let Effect::Reply { response, .. } = &mut env.effects[index - 1]
+            {
+                response.set_throttle_time(throttle_time);
+                let until = env.now + throttle_time;
+                let channel = ThrottledChannel { until, response: None, unread: Vec::new() };
+                let channel = self.throttled.entry(to.connection).or_insert(channel);
+                if self.era.rules.quota_response.holds_response() {
+                    channel.response = Some((to, std::mem::replace(response, Response::None)));
+                    index -= 1;
+                    env.effects.remove(index);
+                }
+            }
+        }
+    }
+
+    /// Removes and returns a connection whose throttle time has ended.
+    fn take_due(&mut self, now: Time) -> Option<ThrottledChannel> {
+        let (connection, _) = self.throttled.iter().find(|(_, channel)| channel.until <= now)?;
+        let connection = *connection;
+        self.throttled.remove(&connection)
+    }
+}
+
+impl Client {
+    /// Remembers a throttle time, and returns whether to report it: if the client has not been throttled for a whole
+    /// window, or if the throttle time has more than doubled since the last report.
+    fn should_report(&mut self, throttle_time: Micros, window: QuotaWindow, now: Time) -> bool {
+        let window = Micros(window.sample.0.saturating_mul(window.samples.into()));
+        let last = self.reported.filter(|(until, _)| now.since(*until) <= window);
+        let is_reported =
+            last.is_none_or(|(_, reported)| throttle_time.0 > 2 * reported.max(SHORT_THROTTLE).0);
+        let (until, reported) = last.unwrap_or((now, throttle_time));
+        self.reported =
+            Some((until.max(now + throttle_time), if is_reported { throttle_time } else { reported }));
+        is_reported
+    }
+}
+
+impl super::DataPlane {
+    /// Sets the dynamic quotas of one entity ([`ClientQuota::entity`]), as read from ZooKeeper.
+    pub(in crate::broker) fn set_client_quota(&mut self, entity: Arc<str>, limits: Limits) {
+        let known = self.replicas.client_quotas.as_ref().map(|quotas| quotas.entities.clone());
+        let mut entities = known.unwrap_or_default();
+        entities.insert(entity, limits);
+        self.set_client_quotas(entities);
+    }
+
+    /// Replaces the dynamic quotas of all entities.
+    pub(in crate::broker) fn set_client_quotas(&mut self, entities: BTreeMap<Arc<str>, Limits>) {
+        let quotas = &mut self.replicas.client_quotas;
+        if quotas.is_some() || !entities.is_empty() {
+            quotas.get_or_insert_with(|| ClientQuotas::new(&self.config, &self.era)).reconfigure(entities);
+        }
+    }
+}
+
+impl Broker {
+    /// Tells the broker the `client.id` of each producer and consumer, which Kafka sends in every request header.
+    /// Quotas apply only to these nodes.
+    pub fn set_client_ids(&mut self, client_ids: Arc<BTreeMap<NodeId, Arc<str>>>) {
+        self.client_ids = client_ids;
+    }
+
+    /// Returns the time until which the broker reads no request from a connection, because its client is throttled.
+    pub fn muted_until(&self, connection: ConnectionId) -> Option<Time> {
+        Some(self.data.replicas.client_quotas.as_ref()?.throttled.get(&connection)?.until)
+    }
+
+    /// Counts the time that the next request occupies network and request handler threads towards its sender's
+    /// `request_percentage`. Call this just before the broker receives the request.
+    pub fn record_request_time(&mut self, from: NodeId, thread_time: Micros, now: Time) {
+        if let Some(quotas) = &mut self.data.replicas.client_quotas {
+            quotas.next_request = Some((from, thread_time, now));
+        }
+    }
+
+    /// Starts to track a request for its client's quotas. Returns `None` if the request waits on a muted connection.
+    #[cold]
+    pub(super) fn admit(&mut self, context: RequestContext, request: Request) -> Option<Request> {
+        match (&mut self.data.replicas.client_quotas, self.client_ids.get(&context.from)) {
+            (Some(quotas), Some(client_id)) => quotas.admit(client_id, context, request),
+            _ => Some(request),
+        }
+    }
+
+    /// Sends the held responses and reads the waiting requests of connections whose throttle time has ended.
+    #[inline]
+    pub(super) fn end_throttles(&mut self, env: &mut Env<'_>) {
+        while let Some(quotas) = &mut self.data.replicas.client_quotas
+            && let Some(channel) = quotas.take_due(env.now)
+        {
+            if let Some((to, response)) = channel.response {
+                env.reply(to, response);
+            }
+            for (context, request) in channel.unread {
+                self.on_request(context, request, env);
+            }
+        }
+    }
+
+    /// Applies the client quotas to the responses of this step.
+    #[inline]
+    pub(super) fn throttle_responses(&mut self, env: &mut Env<'_>) {
+        if let Some(quotas) = &mut self.data.replicas.client_quotas {
+            quotas.throttle_responses(env);
+        }
+    }
+}
