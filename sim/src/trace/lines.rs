@@ -481,16 +481,6 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
             Zoom::Story,
             "HANGS with closed ports: its shutdown thread and a fetcher thread wait for each other",
         ),
-        BrokerNote::ClientThrottled { client_id, quota, throttle_time, holds_response } => {
-            let action = if *holds_response { "holds the response" } else { "mutes the connection" };
-            let millis = throttle_time.millis();
-            plain(
-                Zoom::Story,
-                format!("THROTTLES {client_id}, which is above its {quota}: {action} for {millis} ms"),
-            )
-        }
-        _ => plain(Zoom::Story, super::log_lines::of_broker(note)),
-        }
         _ => plain(
             Zoom::Story,
             super::timer_lines::text(note).unwrap_or_else(|| super::log_lines::of_broker(note)),

@@ -148,7 +148,7 @@ fn roll_reason(reason: RollReason) -> String {
     }
 }
 
-/// Returns the text for an event about a broker's log directories or its log cleaner.
+/// Returns the text for an event about a broker's log directories, its log cleaner or its client quotas.
 pub(super) fn of_broker(note: &BrokerNote) -> String {
     match note {
         BrokerNote::DirectoryError { directory, is_full: true } => {
@@ -173,6 +173,11 @@ pub(super) fn of_broker(note: &BrokerNote) -> String {
         BrokerNote::DuplicateLog { partition } => format!("finds {partition} in TWO log directories"),
         BrokerNote::CleanerThreadDied { partition } => {
             format!("its log cleaner thread DIES on a corrupt batch of {partition}")
+        }
+        BrokerNote::ClientThrottled { client_id, quota, throttle_time, holds_response } => {
+            let action = if *holds_response { "holds the response" } else { "mutes the connection" };
+            let millis = throttle_time.millis();
+            format!("THROTTLES {client_id}, which is above its {quota}: {action} for {millis} ms")
         }
         _ => "its log directory FAILED".to_owned(),
     }

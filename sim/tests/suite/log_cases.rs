@@ -95,3 +95,23 @@ fn a_timing_wheel_case_differs_in_any_number_but_not_in_the_order_within_a_milli
         assert_eq!(code, Some(expected), "{new}: {said}");
     }
 }
+
+#[test]
+fn quota_cases_are_equal_and_a_changed_quota_is_a_difference() {
+    let (code, said) =
+        compare(&["2.8.2", "4.4.0"].map(|release| vector(&format!("log-life/quota-{release}.jsonl"))));
+    assert_eq!((code, said.matches("6 of 6 quota cases match Kafka").count()), (Some(0), 2), "{said}");
+    let folder = tempfile::tempdir().unwrap();
+    let text = std::fs::read_to_string(vector("log-life/quota-4.4.0.jsonl")).unwrap();
+    let (code, said) =
+        compare_text(folder.path(), "quota-4.4.0.jsonl", &text.replace("\"quota\":", "\"quota\":7"));
+    assert!(code == Some(1) && said.contains("6 of 6 quota cases differ"), "{said}");
+    assert_eq!(
+        compare_text(folder.path(), "quota-2.8.2.jsonl", &text).0,
+        Some(1),
+        "samples expire differently"
+    );
+    let no_samples = text.replace("\"samples\":5", "\"samples\":0");
+    let (code, said) = compare_text(folder.path(), "quota-4.4.0.jsonl", &no_samples);
+    assert!(code == Some(2) && said.contains("not a valid quota test case"), "{said}");
+}

@@ -2,6 +2,7 @@
 //! The file name starts with the subject of the cases, and ends in the Kafka release that they were recorded from.
 
 use super::play::{Player, Stopped};
+use super::quota::QuotaCase;
 use super::wheel::WheelCase;
 use crate::scenario::eras;
 use crate::scenario::problem::Problem;
@@ -28,12 +29,14 @@ pub(crate) struct CaseFile {
 #[derive(Copy, Clone)]
 enum Subject {
     Log,
+    Quota,
     Wheel,
 }
 
 /// A recorded test case of any subject.
 enum AnyCase {
     Log(Case),
+    Quota(QuotaCase),
     Wheel(WheelCase),
 }
 
@@ -41,6 +44,7 @@ impl Subject {
     /// Returns the subject that the first word of a file's name stands for.
     fn of(file_stem: &str) -> Subject {
         match file_stem.split('-').next() {
+            Some("quota") => Subject::Quota,
             Some("wheel") => Subject::Wheel,
             _ => Subject::Log,
         }
@@ -49,6 +53,7 @@ impl Subject {
     fn parse(self, text: &str) -> serde_json::Result<AnyCase> {
         match self {
             Subject::Log => serde_json::from_str(text).map(AnyCase::Log),
+            Subject::Quota => serde_json::from_str(text).map(AnyCase::Quota),
             Subject::Wheel => serde_json::from_str(text).map(AnyCase::Wheel),
         }
     }
@@ -57,6 +62,7 @@ impl Subject {
     fn names(self) -> (&'static str, &'static str) {
         match self {
             Subject::Log => ("retention or compaction", "retention and compaction"),
+            Subject::Quota => ("quota", "quota"),
             Subject::Wheel => ("timing wheel", "timing wheel"),
         }
     }
@@ -182,6 +188,7 @@ impl CaseFile {
         for (line, case) in &self.cases {
             let (test_case_name, result) = match case {
                 AnyCase::Log(case) => (&case.name, Player::play(case, &self.era)),
+                AnyCase::Quota(case) => (&case.name, case.play(&self.era)),
                 AnyCase::Wheel(case) => (&case.name, case.play()),
             };
             match result {
