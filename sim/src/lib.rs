@@ -69,6 +69,7 @@ pub mod kernel;
 #[cfg(not(target_family = "wasm"))]
 pub mod library;
 pub mod limits;
+mod load;
 pub mod metrics;
 pub mod moments;
 pub mod museum;

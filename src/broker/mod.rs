@@ -40,7 +40,7 @@ pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::QuotaReplay;
 
 use crate::common::Component;
-use crate::config::{BrokerConfig, LogDirsConfig};
+use crate::config::{BrokerConfig, LogDirsConfig, ThreadConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
@@ -152,6 +152,21 @@ impl Broker {
     /// Returns whether the broker is still starting and its ports are closed.
     pub fn is_closed(&self) -> bool {
         !self.control.is_running() && !self.control.is_closing() && self.control.refuses_while_starting()
+    }
+
+    /// Returns whether the broker serves requests: it has finished starting, and has not closed its ports to shut down.
+    pub fn is_serving(&self) -> bool {
+        self.control.is_running() && !self.control.is_closing()
+    }
+
+    /// Returns the current settings of the broker's socket server and thread pools.
+    pub fn threads(&self) -> &ThreadConfig {
+        &self.data.config.threads
+    }
+
+    /// Returns the size of the log segments that the broker recovered when it started.
+    pub fn recovered_bytes(&self) -> u64 {
+        self.data.replicas.partitions.values().map(|replica| replica.log.recovered_bytes()).sum()
     }
 
     /// Returns whether the broker has deadlocked during a shutdown: its ports are closed, but the process never exits.

@@ -5,8 +5,8 @@
 
 use super::values::{Values, settings};
 use super::{
-    CleanerConfig, ConfigError, ConfigKind, LogDirsConfig, QuorumTimeouts, QuotaConfig, TopicConfig,
-    TransactionConfig,
+    CleanerConfig, ConfigError, ConfigKind, LogDirsConfig, QuorumTimeouts, QuotaConfig, ThreadConfig,
+    TopicConfig, TransactionConfig,
 };
 use crate::era::Era;
 use crate::ids::BrokerId;
@@ -138,6 +138,8 @@ pub struct BrokerConfig {
     pub log_dirs: LogDirsConfig,
     /// The settings of the log cleaner.
     pub cleaner: CleanerConfig,
+    /// The settings of the socket server and the thread pools.
+    pub threads: ThreadConfig,
     /// The settings of quotas.
     pub quotas: QuotaConfig,
     /// The defaults for topic settings that a topic does not override.
@@ -214,6 +216,7 @@ settings! {
         transactions: TransactionConfig::of_broker(values)?,
         log_dirs: LogDirsConfig::of_broker(values)?,
         cleaner: CleanerConfig::of_broker(values)?,
+        threads: ThreadConfig::of_broker(values)?,
         quotas: QuotaConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),

@@ -167,6 +167,8 @@ pub(super) struct Lifecycle {
     pub last_roll: Option<super::segment::RollReason>,
     /// What the broker did with the files of an interrupted compaction when it opened the log, if there were any.
     pub interrupted: Option<Box<super::recovery::InterruptedCompaction>>,
+    /// The size of the segments that were recovered when the log was opened.
+    pub recovered_bytes: u64,
 }
 
 impl PartitionLog {
@@ -336,6 +338,11 @@ impl PartitionLog {
     /// Returns the recovery point: the offset up to which the log is known to be flushed.
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
+    }
+
+    /// Returns the size of the segments that were recovered when the log was opened.
+    pub(crate) fn recovered_bytes(&self) -> u64 {
+        self.lifecycle.recovered_bytes
     }
 
     /// Returns the newest epoch in the leader epoch cache.

@@ -161,6 +161,7 @@ impl PartitionLog {
             indexed_aborts: aborts,
             aborts: TransactionIndex::default(),
             has_producers: !snapshots.is_empty(),
+            recovered_bytes: 0,
             report: Recovery::default(),
         };
         let held = bases.partition_point(|base| *base <= known.recovery_point).saturating_sub(1);
@@ -176,9 +177,10 @@ impl PartitionLog {
                 break;
             }
         }
-        let has_producers = opening.has_producers;
+        let Opening { has_producers, recovered_bytes, .. } = opening;
         let (mut log, report) = opening.finish(partition, rules, known, now, disk)?;
         log.topic_id = topic_id;
+        log.lifecycle.recovered_bytes = recovered_bytes;
         log.lifecycle.interrupted = interrupted.map(Box::new);
         log.producers = ProducerStates::with_snapshots(snapshots);
         if has_producers {
@@ -257,6 +259,7 @@ struct Opening<'a> {
     aborts: TransactionIndex,
     /// Whether a snapshot or a scanned batch shows that an idempotent producer has written to the log.
     has_producers: bool,
+    recovered_bytes: u64,
     report: Recovery,
 }
 
@@ -334,6 +337,7 @@ impl Opening<'_> {
     /// Truncates a segment to the valid batches that the scan found, and rebuilds its indexes.
     fn recover(&mut self, segment: &mut Segment, scan: &Scan, disk: &mut dyn Disk) -> Result<(), LogError> {
         self.report.segments += 1;
+        self.recovered_bytes += segment.size;
         self.report.from.get_or_insert(segment.base);
         disk.truncate(segment.offset_index.file, 0)?;
         disk.truncate(segment.time_index.file, 0)?;

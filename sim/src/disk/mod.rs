@@ -21,9 +21,11 @@
 //! Writes within a file reach the disk in order, except in a power failure with [`Survives::AnySubset`]. As a
 //! simplification, a bad sector makes a whole file unreadable.
 
+pub(crate) mod accesses;
 mod entries;
 mod file;
 pub(crate) mod listing;
+mod operations;
 mod packed;
 mod shrunk;
 mod tree;
@@ -35,10 +37,11 @@ pub use volumes::VolumeFault;
 
 use crate::world::facts::{DiskFault, Survives};
 use crate::world::spec::DiskSpec;
+use accesses::Access;
 use bytes::Bytes;
 use entries::Entry;
 use file::File;
-use kafka::disk::{Disk, DiskError, Extent, FileId};
+use kafka::disk::{DiskError, FileId};
 use kafka::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 use tree::Tree;
@@ -71,6 +74,8 @@ struct Slot {
     /// The index in `SimDisk::volumes` of the volume (the device of one log directory) that contains the file. `None`
     /// if that volume has never had a fault.
     volume: Option<u16>,
+    /// The file's number among the log segments of this disk, or `None` if it is another kind of file.
+    segment: Option<u64>,
 }
 
 /// A file truncation that removed durable data.
@@ -109,6 +114,10 @@ pub struct SimDisk {
     cost: u64,
     /// The number of operations that a disk fault has affected.
     felt: u64,
+    /// The number of log segments that were ever created.
+    segments_created: u64,
+    /// The recent operations, if the thread model needs them.
+    accesses: Option<Vec<Access>>,
 }
 
 impl Default for SimDisk {
@@ -137,6 +146,8 @@ impl SimDisk {
             flush_cost: DiskSpec::default().flush,
             cost: 0,
             felt: 0,
+            segments_created: 0,
+            accesses: None,
         }
     }
 
@@ -511,174 +522,5 @@ impl SimDisk {
         for Truncation { slot, .. } in std::mem::take(&mut self.truncations) {
             self.slot_mut(slot).file.commit_truncations(u64::MAX);
         }
-    }
-}
-
-impl Disk for SimDisk {
-    fn create_directory(&mut self, path: &str) -> Result<(), DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(path, true)?;
-        match self.tree.resolve(path) {
-            Some(Entry::Directory(_)) => Ok(()),
-            Some(Entry::File(_)) => Err(DiskError::Io),
-            None => Arc::make_mut(&mut self.tree).create_directory(path, self.write_back.now),
-        }
-    }
-
-    fn list(&mut self, directory: &str) -> Result<Vec<String>, DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(directory, false)?;
-        self.tree.list(directory)
-    }
-
-    fn remove_directory(&mut self, path: &str) -> Result<(), DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(path, false)?;
-        let Some(Entry::Directory(_)) = self.tree.resolve(path) else { return Err(DiskError::NotFound) };
-        let files = self.tree.files_below(path);
-        Arc::make_mut(&mut self.tree).unlink(path, self.write_back.now)?;
-        for slot in &files {
-            self.close_slot(*slot);
-        }
-        self.may_be_garbage(files.len() as u32);
-        Ok(())
-    }
-
-    fn exists(&self, path: &str) -> bool {
-        self.tree.resolve(path).is_some()
-    }
-
-    fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(path, false)?;
-        let slot = match self.tree.resolve(path) {
-            Some(Entry::File(slot)) => slot,
-            Some(Entry::Directory(_)) => return Err(DiskError::Io),
-            None if !create => return Err(DiskError::NotFound),
-            None => {
-                self.check_path(path, true)?;
-                let slot = self.new_slot();
-                let linked = Arc::make_mut(&mut self.tree).link(path, Entry::File(slot), self.write_back.now);
-                if let Err(error) = linked {
-                    self.free.push(slot);
-                    return Err(error);
-                }
-                self.slot_mut(slot).modified = self.wall;
-                self.slot_mut(slot).volume = self.volume_at(path);
-                slot
-            }
-        };
-        if self.slots[slot as usize].opened_in != self.life {
-            self.slot_mut(slot).opened_in = self.life;
-        }
-        Ok(self.id(slot))
-    }
-
-    fn close(&mut self, file: FileId) {
-        if let Some(slot) = self.slot(file) {
-            self.close_slot(slot);
-            self.may_be_garbage(1);
-        }
-    }
-
-    fn length(&self, file: FileId) -> u64 {
-        self.open_file(file).map_or(0, File::length)
-    }
-
-    fn modified(&self, file: FileId) -> Timestamp {
-        self.slot(file).map_or(Timestamp::NONE, |slot| self.slots[slot as usize].modified)
-    }
-
-    fn set_modified(&mut self, file: FileId, time: Timestamp) {
-        if let Some(slot) = self.slot(file) {
-            self.slot_mut(slot).modified = time;
-        }
-    }
-
-    fn append(&mut self, file: FileId, extent: Extent) -> Result<(), DiskError> {
-        self.charge_bytes(extent.length());
-        self.check_file(file, Some(extent.length()))?;
-        self.open_file_mut(file)?.append(extent);
-        Ok(())
-    }
-
-    fn write_at(&mut self, file: FileId, position: u64, bytes: &[u8]) -> Result<(), DiskError> {
-        self.charge_bytes(bytes.len() as u64);
-        self.check_file(file, Some((position + bytes.len() as u64).saturating_sub(self.length(file))))?;
-        self.open_file_mut(file)?.write_at(position, bytes);
-        Ok(())
-    }
-
-    fn read(&mut self, file: FileId, position: u64, length: usize) -> Result<Bytes, DiskError> {
-        self.check_file(file, None)?;
-        let bytes = self.readable_file(file)?.read(position, length);
-        self.charge_bytes(bytes.len() as u64);
-        Ok(bytes)
-    }
-
-    fn extent(&mut self, file: FileId, position: u64) -> Result<Option<Extent>, DiskError> {
-        self.check_file(file, None)?;
-        let extent = self.readable_file(file)?.extent(position);
-        self.charge_bytes(extent.as_ref().map_or(0, Extent::length));
-        Ok(extent)
-    }
-
-    fn truncate(&mut self, file: FileId, length: u64) -> Result<(), DiskError> {
-        self.charge_bytes(0);
-        self.check_file(file, None)?;
-        if self.open_file(file)?.length() > length {
-            self.open_file_mut(file)?;
-            let number = Arc::make_mut(&mut self.tree).count_operation();
-            let slot = self.slot(file).ok_or(DiskError::Io)?;
-            let truncated = self.slot_mut(slot);
-            truncated.truncated = number;
-            if truncated.file.truncate(length, number) {
-                self.truncations.push(Truncation { slot, number, at: self.write_back.now });
-            }
-        }
-        Ok(())
-    }
-
-    fn flush(&mut self, file: FileId) -> Result<(), DiskError> {
-        self.charge(self.flush_cost.0);
-        self.check_file(file, None)?;
-        if !self.open_file(file)?.is_flushed() {
-            let modified = self.modified(file);
-            self.open_file_mut(file)?.flush();
-            self.set_modified(file, modified);
-        }
-        self.commit_journal();
-        Ok(())
-    }
-
-    fn rename(&mut self, from: &str, to: &str) -> Result<(), DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(from, false)?;
-        let replaced = match (self.tree.resolve(from), self.tree.resolve(to)) {
-            (None, _) => return Err(DiskError::NotFound),
-            (Some(one), Some(other)) if one == other => return Ok(()),
-            (_, Some(Entry::Directory(_))) => return Err(DiskError::Io),
-            (_, replaced) => replaced.is_some(),
-        };
-        Arc::make_mut(&mut self.tree).rename(from, to, self.write_back.now)?;
-        self.may_be_garbage(u32::from(replaced));
-        Ok(())
-    }
-
-    fn delete(&mut self, path: &str) -> Result<(), DiskError> {
-        self.charge(NAME_COST);
-        self.check_path(path, false)?;
-        let Some(Entry::File(_)) = self.tree.resolve(path) else { return Err(DiskError::NotFound) };
-        Arc::make_mut(&mut self.tree).unlink(path, self.write_back.now)?;
-        self.may_be_garbage(1);
-        Ok(())
-    }
-
-    fn flush_directory(&mut self, path: &str) -> Result<(), DiskError> {
-        self.charge(self.flush_cost.0);
-        self.check_path(path, false)?;
-        Arc::make_mut(&mut self.tree).flush(path)?;
-        self.commit_journal();
-        Ok(())
     }
 }

@@ -117,7 +117,7 @@ impl World {
         network.transmit(scheduler, connection, Direction::Forward, packet, leaves, verdict);
     }
 
-    fn reply(&mut self, node: NodeId, id: EventId, leaves: Time, to: ReplyTo, response: Response) {
+    pub(super) fn reply(&mut self, node: NodeId, id: EventId, leaves: Time, to: ReplyTo, response: Response) {
         let network = &mut self.kernel.network;
         let Replied::Sent(serving) = network.reply(node, to) else { return };
         if serving.expects_answer {
@@ -193,6 +193,7 @@ impl World {
         scratch.ended = Some((node, ended));
         let at = self.nodes.now.max(machine.busy_until);
         network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);
+        self.reset_threads(node);
         self.reschedule(node);
         self.life_event(id, node, how, exit);
     }

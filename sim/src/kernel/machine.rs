@@ -4,6 +4,7 @@ use crate::disk::SimDisk;
 use crate::kernel::clock::WallClock;
 use crate::kernel::entropy::Entropy;
 use crate::kernel::work::Item;
+use crate::load::Server;
 use crate::world::facts::EventId;
 use crate::world::nodes::{Process, ProcessRole};
 use crate::world::spec::WorldSpec;
@@ -48,6 +49,8 @@ pub struct Machine {
     /// The role of the machine's process, such as active controller. This is the role after the process handled its
     /// last message, command or timer.
     pub(crate) process_role: ProcessRole,
+    /// The broker's threads and the machine's capacities, if a scenario has described the machine.
+    pub(crate) server: Option<Box<Server>>,
 }
 
 /// A busy loop of a simulated process: the process wakes up repeatedly without changing anything. The simulator skips
@@ -87,6 +90,7 @@ impl Machine {
             draws: [0; PURPOSES],
             cpu: Micros::ZERO,
             process_role: ProcessRole::default(),
+            server: None,
         }
     }
 
@@ -106,7 +110,13 @@ impl Machine {
         if !self.inbox.is_empty() {
             return Some(self.busy_until);
         }
-        self.due.map(|due| due.max(self.busy_until))
+        let due = match &self.server {
+            None => self.due,
+            Some(server) => {
+                Some(server.due().min(self.due.unwrap_or(Time::NEVER))).filter(|due| *due != Time::NEVER)
+            }
+        };
+        due.map(|due| due.max(self.busy_until))
     }
 
     /// Sets the process's timer to fire at `deadline`, or at `busy_until` if the CPU is busy until later. The process

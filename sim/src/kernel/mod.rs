@@ -20,6 +20,7 @@ mod boxes;
 pub mod calendar;
 pub(crate) mod changes;
 pub mod clock;
+mod described;
 pub mod effects;
 pub mod encoding;
 pub mod entropy;
@@ -63,6 +64,8 @@ pub(crate) struct Kernel {
     pub step_cost: Micros,
     /// Whether the checkers of the correctness properties run.
     pub check: bool,
+    /// Whether a scenario has described any broker's machine ([`crate::load`]).
+    pub has_described_machines: bool,
     /// The number of events handled so far.
     pub events: u64,
     /// The id of the earlier simulation event that caused the event which is being handled now.

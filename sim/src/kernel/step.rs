@@ -7,8 +7,8 @@ use super::probe::Chore;
 use super::queue::Key;
 use super::work::{Item, Work};
 use super::{Kernel, Pending};
+use crate::load::{Delays, Inbound, Step};
 use crate::moments::Scene;
-use crate::net::connection::Direction;
 use crate::net::{Arrival, Loss, ends};
 use crate::tracing_log;
 use crate::world::World;
@@ -80,6 +80,9 @@ impl World {
     /// queue.
     fn take_turn(&mut self, node: NodeId) -> Option<EventId> {
         let machine = &mut self.kernel.machines[usize::from(node.0)];
+        if machine.server.as_ref().is_some_and(|server| server.due() <= self.nodes.now) {
+            return self.run_threads(node);
+        }
         if machine.wake_is_first() {
             let skipped = machine.spin.map_or(0, |spin| spin.turns(self.nodes.now));
             let cause = machine.deadline_cause;
@@ -104,7 +107,11 @@ impl World {
         scheduler.cause = cause;
         match pending {
             Pending::Packet { connection, direction, packet } => {
-                self.packet_arrives(connection, direction, packet, cause)
+                let inbound = Inbound { connection, direction, packet, cause };
+                match self.kernel.has_described_machines {
+                    true => self.packet_arrives(inbound),
+                    false => self.packet_received(inbound),
+                }
             }
             Pending::Command(node, command) => self.give(node, cause, Work::Command(command)),
             Pending::Start(node) => {
@@ -127,19 +134,18 @@ impl World {
         }
     }
 
-    fn packet_arrives(
-        &mut self,
-        id: ConnectionId,
-        direction: Direction,
-        packet: crate::net::Packet,
-        cause: EventId,
-    ) -> Option<EventId> {
+    /// Passes a packet that a machine has received completely to its connection.
+    #[inline]
+    pub(super) fn packet_received(&mut self, inbound: Inbound) -> Option<EventId> {
+        let Inbound { connection: id, direction, packet, cause } = inbound;
         let now = self.nodes.now;
         let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
         let connection = network.connections.get(id)?;
         let receiver = connection.ends(direction).1;
-        let is_closed =
-            matches!(packet, crate::net::Packet::Syn) && self.nodes.is_closed(receiver, connection.channel);
+        let is_exiting =
+            || machines[usize::from(receiver.0)].server.as_ref().is_some_and(|server| server.is_exiting());
+        let is_closed = matches!(packet, crate::net::Packet::Syn)
+            && (self.nodes.is_closed(receiver, connection.channel) || is_exiting());
         let machine = ends::Machine {
             powered: machines[usize::from(receiver.0)].powered,
             listens: self.nodes.slots[usize::from(receiver.0)].status != Status::Down && !is_closed,
@@ -212,9 +218,18 @@ impl World {
         scheduler.turns.set(index, key);
     }
 
+    /// Lets a process handle one input, or passes the input to one of its threads if its machine is described.
+    #[inline]
+    fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
+        match self.kernel.machines[usize::from(node.0)].server {
+            None => self.handle(node, item),
+            Some(_) => self.offer(node, item),
+        }
+    }
+
     /// Lets a process handle one input, such as a request. Returns the id of the resulting simulator event. Returns
     /// `None` if the input causes no event, for example because its connection has been closed.
-    fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
+    pub(super) fn handle(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         let Item { at, cause, work } = item;
         let network = &mut self.kernel.network;
         let (id, input) = match work {
@@ -334,7 +349,8 @@ impl World {
     }
 
     /// Handles the completion of a client's connection attempt. The client can use the connection only after the server
-    /// has responded to ApiVersions. In the simulation, that response is immediate unless the server is paused.
+    /// has responded to ApiVersions. In the simulation, that response is immediate unless the server is paused or
+    /// its machine is described.
     fn connected(
         &mut self,
         node: NodeId,
@@ -345,7 +361,9 @@ impl World {
         let new = network.notify_connected(connection);
         let (to, channel) = new.or_else(|| network.as_opened(connection))?;
         let is_client = matches!(*self.nodes.slot(node).process, Process::Producer(_) | Process::Consumer(_));
-        let event = if new.is_some() && is_client && self.nodes.slot(to).status == Status::Paused {
+        let is_delayed = self.nodes.slot(to).status == Status::Paused
+            || self.kernel.machines[usize::from(to.0)].server.is_some();
+        let event = if new.is_some() && is_client && is_delayed {
             self.give(to, cause, Work::Greet(connection));
             ChannelEvent::Accepted
         } else {
@@ -358,6 +376,7 @@ impl World {
     /// Starts the simulated process of a node that is down. The process begins in its initial state.
     pub(crate) fn start_process(&mut self, node: NodeId, cause: EventId) -> EventId {
         let index = usize::from(node.0);
+        self.reset_threads(node);
         let machine = &mut self.kernel.machines[index];
         let slot = &mut self.nodes.slots[index];
         assert!(slot.status == Status::Down, "{} is already running", slot.name);
@@ -431,7 +450,22 @@ impl World {
         let disk_cost = machine.disk.take_cost();
         // A simulated process always takes at least one microsecond of virtual time to handle an input, such as a
         // request.
-        let cost = Micros((step_cost.0 * u64::from(machine.slow) + disk_cost.0).max(1));
+        let cpu_cost = Micros(step_cost.0 * u64::from(machine.slow));
+        let Delays { blocks: cost, leaves } = match (&mut machine.server, &*process) {
+            (Some(server), Process::Broker(broker)) => {
+                server.set_slowdown(machine.slow, &machine.disk);
+                let accesses = machine.disk.take_accesses();
+                let (effects, changed) = (&mut effects, &scratch.marked);
+                server.after_step(
+                    Step { event: id, broker, effects, accesses, changed, default_cost: cpu_cost },
+                    now,
+                )
+            }
+            _ => {
+                let cost = (cpu_cost + disk_cost).max(Micros(1));
+                Delays { blocks: cost, leaves: cost }
+            }
+        };
         let spin = machine.spin.take();
         let skipped = spin.map_or(Micros::ZERO, |spin| now.since(spin.since));
         scratch.spun = spin.map(|spin| (node, spin.turns(now)));
@@ -447,6 +481,7 @@ impl World {
         let changed_nothing = has_no_effect && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
             && changed_nothing
+            && machine.server.is_none()
             && machine.inbox.is_empty()
             && machine.deadline.is_some_and(|deadline| deadline <= now)
         {
@@ -460,7 +495,7 @@ impl World {
             self.metrics.look(&self.nodes, node);
         }
         self.kernel.turns_to(Chore::Kernel);
-        let leaves = now + cost;
+        let leaves = now + leaves;
         for effect in effects.drain(..) {
             self.apply_effect(node, id, leaves, effect);
             if self.nodes.slots[index].status == Status::Down {

@@ -37,6 +37,9 @@ impl World {
             connection.waiting.iter().for_each(|(_, waits)| packet(waits));
             connection.lanes.iter().flat_map(|lane| &lane.backlog).for_each(|parked| packet(&parked.packet));
         }
+        for server in self.kernel.machines.iter().flat_map(|machine| &machine.server) {
+            server.unhandled_requests(see);
+        }
         for item in self.kernel.machines.iter().flat_map(|machine| &machine.inbox) {
             if let Work::Request { request, .. } = &item.work {
                 see(request);

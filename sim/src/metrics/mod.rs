@@ -9,6 +9,7 @@
 //! the process, and so do the brokers' meters. The name of a meter includes the JMX attribute, as in
 //! `IsrShrinksPerSec.Count` and `IsrShrinksPerSec.MeanRate`.
 
+mod load;
 pub mod quorum;
 pub mod report;
 pub mod sampled;

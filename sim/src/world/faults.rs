@@ -14,7 +14,7 @@ use kafka::time::Micros;
 /// The kind of an injected fault. Its numeric value goes into the hash of the run's events.
 #[derive(Copy, Clone)]
 #[repr(u32)]
-pub(super) enum Code {
+pub(crate) enum Code {
     Kill = 1,
     Restart = 2,
     PowerOff = 3,
@@ -32,6 +32,7 @@ pub(super) enum Code {
     Disk = 15,
     Volume = 30,
     StepAllClocks = 31,
+    Machine = 32,
 }
 
 impl Code {
@@ -62,6 +63,7 @@ impl Code {
             Code::AddRule => ("messages held, delayed or dropped", false),
             Code::RemoveRule => ("messages released", true),
             Code::Volume => ("log directory fault injected or cleared", false),
+            Code::Machine => ("machine described", false),
             Code::Disk => ("disk fault injected or cleared", false),
         }
     }
@@ -112,6 +114,9 @@ impl World {
         let Kernel { scheduler, machines, .. } = &mut self.kernel;
         let machine = &mut machines[usize::from(node.0)];
         if std::mem::replace(&mut machine.powered, false) {
+            if let Some(server) = &mut machine.server {
+                server.lose_power();
+            }
             let mut ordinal = 0;
             machine.disk.set_now(self.nodes.now);
             machine.disk.power_loss(survives, &mut || {
@@ -307,7 +312,7 @@ impl World {
 
     /// Begins the simulation event in which a fault is injected, and returns the event's id. Adds the fault to the run
     /// hash, and to the run's timeline if one is being recorded.
-    pub(super) fn fault(&mut self, code: Code, node: NodeId, numbers: &[u64]) -> EventId {
+    pub(crate) fn fault(&mut self, code: Code, node: NodeId, numbers: &[u64]) -> EventId {
         let cause = self.kernel.scheduler.cause;
         let id = self.begin(EventKind::Fault, node, cause, code as u32);
         numbers.iter().for_each(|number| self.kernel.hash.put(*number));

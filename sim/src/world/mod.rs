@@ -155,6 +155,7 @@ impl World {
                 hash: RunningHash::default(),
                 step_cost: spec.step_cost,
                 check: options.check,
+                has_described_machines: false,
                 events: 0,
                 cause: EventId::default(),
                 delivered_records: 0,

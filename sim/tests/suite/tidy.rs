@@ -172,15 +172,15 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["record_name", "tracing_log", "builtin"],
     &["world/facts", "world/spec", "world/nodes", "world/control_plane"],
     &["disk"],
-    &["kernel", "net"],
+    &["kernel", "net", "load"],
     &["checkers"],
     &["trace"],
     &["outages"],
     &["metrics"],
     &["moments"],
-    // These three `kernel` modules run the whole simulated cluster, as `world` does, and need the same imports. They
+    // These four `kernel` modules run the whole simulated cluster, as `world` does, and need the same imports. They
     // are therefore in the architectural layer of `world`, above the rest of `kernel`.
-    &["world", "kernel/effects", "kernel/step", "kernel/under_way"],
+    &["world", "kernel/described", "kernel/effects", "kernel/step", "kernel/under_way"],
     &["figures", "metrics/report"],
     &["scenario", "limits"],
     &["recording"],

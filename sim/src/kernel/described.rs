@@ -1,0 +1,215 @@
+//! Runs a broker whose machine is described: passes its inputs through the thread model ([`crate::load`]), and
+//! performs the model's actions.
+
+use super::encoding::EventKind;
+use super::work::{Item, Work};
+use super::{Kernel, Pending};
+use crate::load::{Action, Client, Inbound, MachineSpec, Outgoing, Server, Usage};
+use crate::net::Packet;
+use crate::net::connection::{AcceptorEnd, Direction, OpenerEnd};
+use crate::world::World;
+use crate::world::facts::{EventId, LifeEvent};
+use crate::world::faults::Code;
+use crate::world::nodes::{Process, Status};
+use kafka::ids::{ConnectionId, NodeId};
+use kafka::node::{Channel, ExitReason};
+use std::sync::Arc;
+
+impl World {
+    /// Gives a broker's machine limited capacities and the broker limited threads, or changes the machine.
+    ///
+    /// # Panics
+    /// If the node is not a broker.
+    pub(crate) fn describe_machine(&mut self, node: NodeId, spec: MachineSpec) {
+        let values = [u64::from(spec.cores), spec.network, spec.disk, spec.seek.0, spec.page_cache];
+        let id = self.fault(Code::Machine, node, &values);
+        let now = self.nodes.now;
+        let machine = &mut self.kernel.machines[usize::from(node.0)];
+        let Process::Broker(broker) = &*self.nodes.slot(node).process else {
+            panic!("{node} is not a broker, so its machine cannot be described");
+        };
+        if let Some(server) = &mut machine.server {
+            server.set_spec(spec, now);
+        } else {
+            let mut server = Server::new(spec, broker, &machine.disk, now);
+            machine.disk.list_accesses();
+            let open = self.kernel.network.connections.all();
+            for connection in
+                open.filter(|open| open.acceptor == node && open.acceptor_end == AcceptorEnd::Open)
+            {
+                server.adopt(connection.id, self.client(connection.opener, connection.channel), now);
+            }
+            self.kernel.machines[usize::from(node.0)].server = Some(Box::new(server));
+            self.kernel.has_described_machines = true;
+        }
+        self.reschedule(node);
+        self.finish(id);
+    }
+
+    /// Returns the description of a node's machine, if it has one.
+    pub(crate) fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
+        Some(self.kernel.machines[usize::from(node.0)].server.as_ref()?.spec())
+    }
+
+    /// Returns the use of a broker's threads and machine. `None` if the machine is not described or the broker is down.
+    pub(crate) fn usage(&self, node: NodeId) -> Option<Usage> {
+        let server = self.kernel.machines[usize::from(node.0)].server.as_ref()?;
+        (self.nodes.slot(node).status != Status::Down).then(|| server.usage(self.nodes.now))
+    }
+
+    fn client(&self, node: NodeId, channel: Channel) -> Client {
+        Client { node, channel, is_broker: matches!(*self.nodes.slot(node).process, Process::Broker(_)) }
+    }
+
+    fn server(&mut self, node: NodeId) -> &mut Server {
+        self.kernel.machines[usize::from(node.0)].server.as_mut().expect("the node's machine is described")
+    }
+
+    /// Handles a packet that reaches a machine. A described machine needs time to receive it.
+    #[inline(never)]
+    pub(super) fn packet_arrives(&mut self, inbound: Inbound) -> Option<EventId> {
+        let now = self.nodes.now;
+        let (_, node) = self.kernel.network.connections.get(inbound.connection)?.ends(inbound.direction);
+        let server = self.kernel.machines[usize::from(node.0)].server.as_ref();
+        if server.is_none_or(|server| server.is_exiting()) || self.nodes.slot(node).status == Status::Down {
+            return self.packet_received(inbound);
+        }
+        let event = match inbound.packet {
+            Packet::Syn => self.attempt_connection(node, inbound.connection, inbound.cause, 0),
+            _ => self.server(node).receive(inbound, now).and_then(|inbound| self.packet_received(inbound)),
+        };
+        self.reschedule(node);
+        event
+    }
+
+    /// Handles a SYN. `attempt` is the number of earlier SYNs of this connection that the machine has dropped.
+    fn attempt_connection(
+        &mut self,
+        node: NodeId,
+        id: ConnectionId,
+        cause: EventId,
+        attempt: u32,
+    ) -> Option<EventId> {
+        let now = self.nodes.now;
+        let connection = self.kernel.network.connections.get(id)?;
+        let (opener, channel) = (connection.opener, connection.channel);
+        let is_abandoned = connection.broken || connection.opener_end != OpenerEnd::Opening;
+        if (attempt > 0 && is_abandoned) || !self.server(node).admits(id, channel, attempt, now) {
+            return None;
+        }
+        let syn = Inbound { connection: id, direction: Direction::Forward, packet: Packet::Syn, cause };
+        let event = self.packet_received(syn);
+        if self.kernel.network.as_accepted(id).is_some() {
+            let client = self.client(opener, channel);
+            self.server(node).on_connected(id, client, now);
+        }
+        event
+    }
+
+    /// Passes an input to the thread that reads it. The broker handles it at once if it needs no thread.
+    #[inline(never)]
+    pub(super) fn offer(&mut self, node: NodeId, item: Item) -> Option<EventId> {
+        let connection = match &item.work {
+            Work::Request { reply_to, .. } => Some(reply_to.connection),
+            Work::Response { connection, .. } => Some(*connection),
+            _ => None,
+        };
+        let channel = connection.and_then(|id| Some(self.kernel.network.connections.get(id)?.channel));
+        let now = self.nodes.now;
+        let item = self.server(node).offer(item, channel, now)?;
+        self.take_step(node, item)
+    }
+
+    fn take_step(&mut self, node: NodeId, item: Item) -> Option<EventId> {
+        let event = self.handle(node, item);
+        if event.is_none() {
+            self.server(node).cancel_step();
+        }
+        event
+    }
+
+    /// Advances a broker's threads, and performs their actions until one of them is an event.
+    #[inline(never)]
+    pub(super) fn run_threads(&mut self, node: NodeId) -> Option<EventId> {
+        let now = self.nodes.now;
+        let machine = &mut self.kernel.machines[usize::from(node.0)];
+        machine
+            .server
+            .as_mut()
+            .expect("the node's machine is described")
+            .set_slowdown(machine.slow, &machine.disk);
+        let mut event = None;
+        while event.is_none()
+            && let Some(action) = self.server(node).next_action(now)
+        {
+            event = self.perform(node, action);
+        }
+        self.reschedule(node);
+        event
+    }
+
+    fn perform(&mut self, node: NodeId, action: Action) -> Option<EventId> {
+        let now = self.nodes.now;
+        match action {
+            Action::Handle { item, client, thread_time } => {
+                let process = Arc::make_mut(&mut self.nodes.slots[usize::from(node.0)].process);
+                if let Process::Broker(broker) = process {
+                    broker.record_request_time(client, thread_time, now);
+                }
+                self.take_step(node, item)
+            }
+            Action::Append(connection, item) => {
+                self.server(node).step_on_fetcher(connection);
+                self.take_step(node, item)
+            }
+            Action::Deliver(item) => self.take_step(node, item),
+            Action::Arrive(inbound) => {
+                self.kernel.scheduler.cause = inbound.cause;
+                self.packet_received(inbound)
+            }
+            Action::RepeatSyn(id, attempt) => self.attempt_connection(node, id, self.kernel.cause, attempt),
+            Action::Respond(id, Outgoing { cause, reply }) => {
+                Some(self.machine_event(node, cause, id.0, |world, event| match reply {
+                    Some((to, response)) => world.reply(node, event, now, to, *response),
+                    None => world.kernel.network.greet(&mut world.kernel.scheduler, id, now),
+                }))
+            }
+            Action::Close(id) => Some(self.machine_event(node, self.kernel.cause, id.0, |world, _| {
+                world.kernel.network.hang_up(&mut world.kernel.scheduler, node, id, now);
+            })),
+            Action::Exit => Some(self.machine_event(node, self.kernel.cause, 0, |world, event| {
+                world.end_process(node, event, LifeEvent::Ended, Some(ExitReason::ShutDown));
+            })),
+            Action::Measure(measurement) => {
+                self.metrics.on_measurement(now, node, &measurement);
+                None
+            }
+        }
+    }
+
+    /// Runs `action` as an event of a machine in which its process takes no step.
+    fn machine_event(
+        &mut self,
+        node: NodeId,
+        cause: EventId,
+        detail: u32,
+        action: impl FnOnce(&mut World, EventId),
+    ) -> EventId {
+        let event = self.begin(EventKind::Handshake, node, cause, detail);
+        action(self, event);
+        self.finish(event);
+        event
+    }
+
+    /// Discards the threads of a process that has ended or is starting, if its machine is described. The packets that
+    /// the machine was receiving arrive again, so that their senders learn that the connection is gone.
+    pub(crate) fn reset_threads(&mut self, node: NodeId) {
+        let now = self.nodes.now;
+        let Kernel { machines, scheduler, .. } = &mut self.kernel;
+        let machine = &mut machines[usize::from(node.0)];
+        let Some(server) = &mut machine.server else { return };
+        for Inbound { connection, direction, packet, cause } in server.reset(now) {
+            scheduler.schedule(now, 0, cause, Pending::Packet { connection, direction, packet });
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! The listen backlog and the acceptor thread (`Acceptor`, `ConnectionQuotas`), and the closing of idle connections.
+//!
+//! 1. The operating system completes the TCP handshake while the backlog has room. Otherwise it drops the SYN, and the
+//!    client's machine sends it again after 1 s, 2 s, 4 s and so on.
+//! 2. The acceptor takes connections from the backlog in order. It waits at `max.connections` and at
+//!    `max.connection.creation.rate`, and closes a connection above `max.connections.per.ip`.
+//! 3. It assigns the connections to the network threads in turn, and waits if each has 20 connections to set up.
+//!
+//! Left out: a separate inter-broker listener, which Kafka exempts from `max.connections`; bursts above the creation
+//! rate; the unbounded queue of new connections before 2.2; closing an idle connection whose request is in a purgatory.
+
+use super::call::{Client, Peer};
+use super::pool::CONTROL_PLANE;
+use super::{Action, Server, Timer};
+use kafka::ids::ConnectionId;
+use kafka::node::Channel;
+use kafka::time::{Micros, Time};
+use std::collections::VecDeque;
+
+/// The number of new connections that may wait for one network thread (`ConnectionQueueSize`, KIP-402).
+const NEW_CONNECTIONS: usize = 20;
+
+/// The time after which Linux first repeats a SYN.
+const SYN_RETRY: Micros = Micros(1_000_000);
+
+#[derive(Clone, Default, Debug)]
+pub(super) struct Acceptor {
+    backlog: VecDeque<ConnectionId>,
+    /// The number of data plane connections that are assigned to a network thread.
+    pub open: u64,
+    /// The number of times that the acceptor has moved on to the next network thread.
+    turns: usize,
+    /// The time before which `max.connection.creation.rate` allows no further connection.
+    next_allowed: Time,
+    pub dropped: u64,
+    /// The time of `Timer::IdleCheck`, if it is set.
+    idle_check: Option<Time>,
+}
+
+impl Server {
+    /// Returns whether the listen backlog has room for a connection attempt. If not, the attempt is repeated later.
+    /// `attempt` is the number of earlier attempts for this connection.
+    pub fn admits(&mut self, id: ConnectionId, channel: Channel, attempt: u32, now: Time) -> bool {
+        // Linux holds one connection more than the configured backlog.
+        let has_room = self.acceptor.backlog.len() <= self.config.listen_backlog as usize;
+        if has_room || !self.serves(channel) || self.is_control_plane(channel) {
+            return true;
+        }
+        self.acceptor.dropped += 1;
+        self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
+        false
+    }
+
+    /// Adds a connection whose TCP handshake is complete to the backlog.
+    pub fn on_connected(&mut self, id: ConnectionId, client: Client, now: Time) {
+        if self.add_peer(id, client, now) {
+            self.acceptor.backlog.push_back(id);
+            self.accept();
+        }
+    }
+
+    /// Takes over a connection that was open before the machine was described.
+    pub fn adopt(&mut self, id: ConnectionId, client: Client, now: Time) {
+        if self.add_peer(id, client, now) {
+            let processor = self.next_processor();
+            self.assign(id, processor);
+        }
+    }
+
+    /// Starts to track a connection. Returns whether it still needs a network thread of the data plane.
+    fn add_peer(&mut self, id: ConnectionId, client: Client, now: Time) -> bool {
+        self.now = now;
+        if !self.serves(client.channel) {
+            return false;
+        }
+        let processor = self.is_control_plane(client.channel).then_some(CONTROL_PLANE);
+        let unread = VecDeque::new();
+        self.peers
+            .insert(id, Peer { client, processor, unread, call: None, muted_until: now, last_used: now });
+        self.schedule_idle_check(now);
+        processor.is_none()
+    }
+
+    /// Returns whether the broker's socket server serves a channel. A KRaft controller in the same process has its own.
+    fn serves(&self, channel: Channel) -> bool {
+        let is_for_controller = matches!(
+            channel,
+            Channel::Raft | Channel::Heartbeat | Channel::Forwarding | Channel::ToController
+        );
+        !(self.is_kraft && is_for_controller)
+    }
+
+    fn is_control_plane(&self, channel: Channel) -> bool {
+        self.config.control_plane_listener.is_some()
+            && matches!(channel, Channel::Controller | Channel::ToController)
+    }
+
+    /// Accepts connections from the backlog until it is empty or the acceptor must wait.
+    pub(super) fn accept(&mut self) {
+        while let Some(&id) = self.acceptor.backlog.front() {
+            let rate = u64::from(self.config.max_connection_creation_rate);
+            if self.acceptor.open >= u64::from(self.config.max_connections) || rate == 0 {
+                return;
+            }
+            if self.acceptor.next_allowed > self.now {
+                self.timers.insert((self.acceptor.next_allowed, Timer::Accept));
+                return;
+            }
+            if self.exceeds_limit_per_ip(id) {
+                self.close(id);
+                continue;
+            }
+            let Some(processor) = self.processor_with_room() else { return };
+            self.acceptor.backlog.pop_front();
+            self.acceptor.next_allowed = self.now + Micros(1_000_000 / rate);
+            self.assign(id, processor);
+            self.set_up(id, processor);
+        }
+    }
+
+    /// Returns whether accepting a connection would exceed `max.connections.per.ip`. Each node has its own address.
+    fn exceeds_limit_per_ip(&self, id: ConnectionId) -> bool {
+        let limit = self.config.max_connections_per_ip as usize;
+        let node = self.peers[&id].client.node;
+        let from_node = |peer: &&Peer| peer.client.node == node && peer.processor.is_some();
+        self.peers.len() > limit && self.peers.values().filter(from_node).count() >= limit
+    }
+
+    fn next_processor(&mut self) -> usize {
+        self.acceptor.turns += 1;
+        1 + (self.acceptor.turns - 1) % self.config.network_threads as usize
+    }
+
+    fn processor_with_room(&mut self) -> Option<usize> {
+        for _ in self.processors.data_plane() {
+            let processor = self.next_processor();
+            if self.processors[processor].new_connections < NEW_CONNECTIONS {
+                return Some(processor);
+            }
+        }
+        None
+    }
+
+    fn assign(&mut self, id: ConnectionId, processor: usize) {
+        self.acceptor.open += 1;
+        self.peers.get_mut(&id).expect("an accepted connection is tracked").processor = Some(processor);
+    }
+
+    /// Closes a connection from the broker's side.
+    pub(super) fn close(&mut self, id: ConnectionId) {
+        self.remove_peer(id);
+        self.actions.push_back(Action::Close(id));
+    }
+
+    /// Stops tracking a connection that either side has closed, and accepts another one in its place.
+    pub(super) fn forget(&mut self, id: ConnectionId) {
+        self.remove_peer(id);
+        self.accept();
+    }
+
+    fn remove_peer(&mut self, id: ConnectionId) {
+        match self.peers.remove(&id).map(|peer| peer.processor) {
+            None | Some(Some(CONTROL_PLANE)) => {}
+            Some(None) => self.acceptor.backlog.retain(|waiting| *waiting != id),
+            Some(Some(_)) => self.acceptor.open -= 1,
+        }
+    }
+
+    /// Sets the timer for `connections.max.idle.ms`, for a connection that was last used at `last_used`.
+    pub(super) fn schedule_idle_check(&mut self, last_used: Time) {
+        if let (None, Some(limit)) = (self.acceptor.idle_check, self.config.connections_max_idle) {
+            // Kafka closes a connection that has been idle for longer than the limit.
+            let at = last_used + limit + Micros(1);
+            self.acceptor.idle_check = Some(at);
+            self.timers.insert((at, Timer::IdleCheck));
+        }
+    }
+
+    pub(super) fn close_idle_connections(&mut self) {
+        self.acceptor.idle_check = None;
+        let Some(limit) = self.config.connections_max_idle else { return };
+        let is_unused =
+            |peer: &Peer| peer.processor.is_some() && peer.call.is_none() && peer.unread.is_empty();
+        let unused = self.peers.iter().filter(|(_, peer)| is_unused(peer));
+        let (expired, recent): (Vec<_>, Vec<_>) = unused
+            .map(|(id, peer)| (*id, peer.last_used))
+            .partition(|(_, used)| self.now.since(*used) > limit);
+        expired.into_iter().for_each(|(id, _)| self.close(id));
+        if let Some(oldest) = recent.into_iter().map(|(_, used)| used).min() {
+            self.schedule_idle_check(oldest);
+        }
+        self.accept();
+    }
+}

@@ -1,0 +1,174 @@
+//! A connection as the socket server sees it, and the one request that it may have inside the broker.
+
+use super::spec::{Cost, Costs, Size};
+use super::usage::RequestTimes;
+use crate::kernel::work::{Item, Work};
+use crate::world::facts::EventId;
+use kafka::ids::NodeId;
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::node::{Channel, ReplyTo};
+use kafka::time::{Micros, Time};
+use std::collections::VecDeque;
+
+/// The other end of an incoming connection.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Client {
+    pub node: NodeId,
+    pub channel: Channel,
+    pub is_broker: bool,
+}
+
+/// An incoming connection.
+#[derive(Clone, Debug)]
+pub(super) struct Peer {
+    pub client: Client,
+    /// The network thread that serves the connection. `None` until the acceptor has assigned one.
+    pub processor: Option<usize>,
+    /// What has arrived on the connection and has not been read.
+    pub unread: VecDeque<Item>,
+    /// The request that is inside the broker. The connection is muted while there is one.
+    pub call: Option<Call>,
+    /// The time until which a quota keeps the connection muted.
+    pub muted_until: Time,
+    /// The time of the last read or write.
+    pub last_used: Time,
+}
+
+/// The place of a request on its way through the broker.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Stage {
+    /// A network thread will read the request, or is reading it.
+    Reading,
+    /// The request is in the request queue, or its network thread waits for room there.
+    Queued,
+    /// A request handler thread has taken the request. The request may then wait in a purgatory.
+    Handling,
+    /// The response is in the response queue.
+    Responded,
+    /// A network thread has begun to write the response.
+    Sending,
+}
+
+/// A response that has not been sent yet.
+#[derive(Clone, Debug)]
+pub(crate) struct Outgoing {
+    /// The event in which the broker produced the response.
+    pub cause: EventId,
+    /// The request and its response. `None` for ApiVersions, which the simulated broker does not see.
+    pub reply: Option<(ReplyTo, Box<Response>)>,
+}
+
+/// A request inside the broker.
+#[derive(Clone, Debug)]
+pub(super) struct Call {
+    stage: Stage,
+    /// The request, until the broker handles it.
+    pub item: Option<Item>,
+    pub api: Option<ApiKey>,
+    pub size: Size,
+    pub response: Option<Outgoing>,
+    pub response_size: Size,
+    /// The disk time in nanoseconds to read the records of the response that are not in the page cache.
+    pub cold_read: u64,
+    /// The time at which the handler thread finished, if it has.
+    pub handled: Option<Time>,
+    arrived: Time,
+    /// The time at which the request entered each [`Stage`].
+    entered: [Time; 5],
+}
+
+impl Call {
+    /// Starts the way of a request, or of the ApiVersions request of a new connection.
+    pub fn new(item: Item, now: Time) -> Call {
+        let (api, size) = match &item.work {
+            Work::Request { request, .. } => (Some(request.api()), request_size(request)),
+            _ => (None, Size::default()),
+        };
+        Call {
+            stage: Stage::Reading,
+            arrived: item.at,
+            item: Some(item),
+            api,
+            size,
+            response: None,
+            response_size: Size::default(),
+            cold_read: 0,
+            handled: None,
+            entered: [now; 5],
+        }
+    }
+
+    /// Moves the request to the next stage.
+    pub fn transition(&mut self, to: Stage, now: Time) {
+        assert_eq!(to as usize, self.stage as usize + 1, "a request goes from {:?} to {to:?}", self.stage);
+        self.stage = to;
+        self.entered[to as usize] = now;
+    }
+
+    pub fn stage(&self) -> Stage {
+        self.stage
+    }
+
+    pub fn time_in_stage(&self, now: Time) -> Micros {
+        now.since(self.entered[self.stage as usize])
+    }
+
+    /// Returns the request, unless the broker has already handled it.
+    pub fn request(&self) -> Option<&Request> {
+        match &self.item.as_ref()?.work {
+            Work::Request { request, .. } => Some(request),
+            _ => None,
+        }
+    }
+
+    /// Returns the cost of this kind of request for a network thread and for a request handler thread.
+    pub fn costs(&self, costs: &Costs) -> (Cost, Cost) {
+        match self.api {
+            Some(ApiKey::Produce) => (costs.produce_network, costs.produce_handler),
+            Some(ApiKey::Fetch) => (costs.fetch_network, costs.fetch_handler),
+            _ => (costs.other_network, costs.other_handler),
+        }
+    }
+
+    /// Returns how long each stage took, for a request whose response was sent completely at `now`.
+    pub fn times(&self, client: Client, now: Time) -> RequestTimes {
+        let [_, queued, handling, responded, sending] = self.entered;
+        let handled = self.handled.unwrap_or(responded).min(responded);
+        RequestTimes {
+            api: self.api,
+            client: client.node,
+            is_from_follower: self.api == Some(ApiKey::Fetch)
+                && matches!(client.channel, Channel::Fetcher(_)),
+            unread: queued.since(self.arrived),
+            request_queue: handling.since(queued),
+            local: handled.since(handling),
+            remote: responded.since(handled),
+            response_queue: sending.since(responded),
+            response_send: now.since(sending),
+        }
+    }
+}
+
+fn request_size(request: &Request) -> Size {
+    let (partitions, records) = match request {
+        Request::Produce(produce) => {
+            (produce.partitions.len(), produce.partitions.iter().map(|(_, records)| records.count()).sum())
+        }
+        Request::Fetch(fetch) => (fetch.partitions.len(), 0),
+        _ => (0, 0),
+    };
+    Size { partitions: partitions as u64, bytes: request.wire_size(), records }
+}
+
+/// Returns the size of a response. Only the partitions of a Fetch response that have records are counted.
+pub(super) fn response_size(response: &Response) -> Size {
+    let mut size = Size::default();
+    if let Response::Fetch(fetch) = response {
+        for fetched in fetch.partitions.iter().filter(|fetched| !fetched.records.is_empty()) {
+            size.partitions += 1;
+            size.records +=
+                fetched.records.iter().map(|batch| batch.header.records_count as u64).sum::<u64>();
+        }
+    }
+    Size { bytes: if response.api().is_some() { response.wire_size() } else { 0 }, ..size }
+}

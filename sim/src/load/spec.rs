@@ -1,0 +1,116 @@
+//! The description of a broker's machine: its capacities, and the CPU time that each kind of work needs.
+
+use kafka::time::Micros;
+
+/// The capacities of a broker's machine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct MachineSpec {
+    /// The number of CPU cores.
+    pub cores: u32,
+    /// The bandwidth of the network interface in each direction, in bytes per second.
+    pub network: u64,
+    /// The bandwidth of the disk in bytes per second. Reads and writes share it.
+    pub disk: u64,
+    /// The time that the disk needs to start a read of data that is not in the page cache.
+    pub seek: Micros,
+    /// The size of the page cache in bytes.
+    pub page_cache: u64,
+    /// The CPU time that each kind of work needs.
+    pub costs: Costs,
+}
+
+impl Default for MachineSpec {
+    fn default() -> MachineSpec {
+        MachineSpec {
+            cores: 8,
+            network: 1_250_000_000,
+            disk: 250_000_000,
+            seek: Micros(200),
+            page_cache: 8_000_000_000,
+            costs: Costs::default(),
+        }
+    }
+}
+
+/// The size of a request or a response, as far as its CPU cost depends on it.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Size {
+    /// The number of partitions in the message.
+    pub partitions: u64,
+    /// The size of the message in bytes.
+    pub bytes: u64,
+    /// The number of records in the message.
+    pub records: u64,
+}
+
+/// The CPU time that one thread needs for one kind of request, in nanoseconds.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Cost {
+    /// The time for each request.
+    pub request: u64,
+    /// The time for each partition after the first.
+    pub partition: u64,
+    /// The time for each 1,000 bytes.
+    pub kilobyte: u64,
+    /// The time for each record.
+    pub record: u64,
+}
+
+impl Cost {
+    const fn new(request: u64, partition: u64, kilobyte: u64, record: u64) -> Cost {
+        Cost { request, partition, kilobyte, record }
+    }
+
+    /// Returns the part of the CPU time that depends on the size of a message, in nanoseconds.
+    pub fn of(self, size: Size) -> u64 {
+        self.partition * size.partitions.saturating_sub(1)
+            + self.kilobyte * size.bytes / 1000
+            + self.record * size.records
+    }
+}
+
+/// The CPU time that a broker needs for each kind of work, in nanoseconds. `docs/load.md` says which defaults were
+/// measured on a real broker and which are estimates.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Costs {
+    /// A network thread reads a Produce request and writes its response.
+    pub produce_network: Cost,
+    /// A request handler thread validates and appends the records of a Produce request.
+    pub produce_handler: Cost,
+    /// A network thread reads a Fetch request and writes its response.
+    pub fetch_network: Cost,
+    /// A request handler thread finds the records for a Fetch request.
+    pub fetch_handler: Cost,
+    /// A network thread reads any other request and writes its response.
+    pub other_network: Cost,
+    /// A request handler thread handles any other request.
+    pub other_handler: Cost,
+    /// A replica fetcher thread reads a Fetch response and appends its records.
+    pub replica_fetcher: Cost,
+    /// A network thread sets up a new connection. A TLS handshake makes this much larger.
+    pub connection: u64,
+    /// The broker applies a new leader, ISR or replica assignment to one partition.
+    pub partition_change: u64,
+    /// The broker loads one log segment at start-up, or closes one log at shutdown.
+    pub segment: u64,
+    /// The broker recovers 1,000 bytes of a log after an unclean shutdown.
+    pub recovery_kilobyte: u64,
+}
+
+impl Default for Costs {
+    fn default() -> Costs {
+        Costs {
+            produce_network: Cost::new(55_000, 500, 600, 0),
+            produce_handler: Cost::new(50_000, 8_000, 1_300, 200),
+            fetch_network: Cost::new(100_000, 25_000, 500, 0),
+            fetch_handler: Cost::new(50_000, 30_000, 100, 0),
+            other_network: Cost::new(55_000, 0, 600, 0),
+            other_handler: Cost::new(50_000, 0, 1_300, 0),
+            replica_fetcher: Cost::new(105_000, 8_000, 1_300, 0),
+            connection: 100_000,
+            partition_change: 250_000,
+            segment: 2_000_000,
+            recovery_kilobyte: 2_000,
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! Accounts for one step of a broker on a described machine: which thread did the work, how long the work takes, and
+//! when its responses and requests leave.
+//!
+//! | the step handles                     | its thread                | what waits for the step's disk work         |
+//! |--------------------------------------|---------------------------|---------------------------------------------|
+//! | a request                            | a request handler thread  | that thread, its locks and its responses    |
+//! | a replica fetcher's response         | that fetcher thread       | its next Fetch request                      |
+//! | a message of the KRaft quorum        | the Raft thread           | the messages that the step sends            |
+//! | anything during start-up or shutdown | the log recovery threads  | the whole broker                            |
+//! | anything else, such as a timer       | a background thread       | nothing                                     |
+//!
+//! A change of a partition's leader or ISR takes effect in its step. The partition's log is then locked until the
+//! broker has spent the CPU time for all the changes of that step.
+
+use super::call::{Outgoing, Stage, response_size};
+use super::resource::to_micros;
+use super::storage::DiskWork;
+use super::{Server, Thread, Timer, Waiter};
+use crate::disk::accesses::Access;
+use crate::world::facts::EventId;
+use kafka::broker::Broker;
+use kafka::ids::{ConnectionId, TopicPartition};
+use kafka::messages::ApiKey;
+use kafka::node::{Effect, ExitReason};
+use kafka::time::{Micros, Time};
+
+/// What a broker did in one step.
+pub(crate) struct Step<'a> {
+    pub event: EventId,
+    /// The broker after the step.
+    pub broker: &'a Broker,
+    /// The step's effects. The server removes those that it performs later.
+    pub effects: &'a mut Vec<Effect>,
+    pub accesses: Vec<Access>,
+    /// The partitions whose replicas changed.
+    pub changed: &'a [TopicPartition],
+    /// The CPU time of a step for which the machine has no specific cost.
+    pub default_cost: Micros,
+}
+
+/// The delays that a step causes.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Delays {
+    /// The time until the broker can take its next step.
+    pub blocks: Micros,
+    /// The time until the step's requests leave.
+    pub leaves: Micros,
+}
+
+/// The time between two steps of different threads. Steps are atomic, so they cannot overlap.
+const BETWEEN_STEPS: Micros = Micros(1);
+
+impl Server {
+    /// Accounts for the step that the broker has just taken.
+    #[inline(never)]
+    pub fn after_step(&mut self, step: Step<'_>, now: Time) -> Delays {
+        self.now = now;
+        self.configure(step.broker.threads());
+        let was_serving = std::mem::replace(&mut self.is_serving, step.broker.is_serving());
+        let is_loading = !(was_serving && self.is_serving);
+        let thread = std::mem::take(&mut self.stepping);
+        let mut disk = self.disk_work(&step.accesses, is_loading);
+        let responses = self.take_responses(step.event, step.effects);
+        for id in &responses {
+            step.broker.muted_until(*id).into_iter().for_each(|until| self.mute(*id, until));
+        }
+        let mut delays = Delays { blocks: BETWEEN_STEPS, leaves: BETWEEN_STEPS };
+        if is_loading {
+            delays.blocks = BETWEEN_STEPS + self.loading_time(&step, std::mem::take(&mut disk));
+            self.delay_exit(step.effects, now + delays.blocks);
+            if !self.is_exiting {
+                delays.leaves = delays.blocks;
+            }
+        } else if matches!(thread, Thread::Raft | Thread::Handler { changes_partitions: true, .. }) {
+            self.change_partitions(step.changed);
+        }
+        self.leave_cold_read_to_network_thread(&mut disk, &responses);
+        let disk_nanos = disk.write.saturating_add(disk.read);
+        if matches!(thread, Thread::Fetcher(_) | Thread::Raft) {
+            delays.leaves = delays.leaves + self.disk.estimate(disk_nanos);
+        }
+        match thread {
+            Thread::Handler { handler, .. } => {
+                self.after_handler_step(handler, disk, step.changed, responses);
+                return delays;
+            }
+            Thread::Fetcher(id) if disk_nanos == 0 => self.on_fetcher_ready(id),
+            Thread::Fetcher(id) => self.disk.submit(disk_nanos, Waiter::Fetcher(id), now),
+            Thread::Raft | Thread::Background => {
+                self.use_disk_in_background(disk_nanos, disk.flushes_segment);
+                delays.leaves = delays.leaves.max(step.default_cost);
+            }
+        }
+        responses.into_iter().for_each(|id| self.queue_response(id));
+        delays
+    }
+
+    /// Frees the thread that was about to take a step, if the step did not happen because its connection was closed.
+    pub fn cancel_step(&mut self) {
+        match std::mem::take(&mut self.stepping) {
+            Thread::Handler { handler, .. } => {
+                self.after_handler_step(handler, DiskWork::default(), &[], Vec::new())
+            }
+            Thread::Fetcher(id) => self.on_fetcher_ready(id),
+            Thread::Raft | Thread::Background => {}
+        }
+    }
+
+    /// Moves the responses of a step from `effects` to their requests, and returns their connections. Also forgets the
+    /// connections that the step closes.
+    fn take_responses(&mut self, cause: EventId, effects: &mut Vec<Effect>) -> Vec<ConnectionId> {
+        let mut responses = Vec::new();
+        effects.retain_mut(|effect| match effect {
+            Effect::HangUp { connection } => {
+                self.forget(*connection);
+                true
+            }
+            Effect::Reply { to, response } => {
+                // A request that arrived before the machine was described has no `Call`.
+                let call = self.call_mut(to.connection).filter(|call| call.stage() == Stage::Handling);
+                let Some(call) = call else { return true };
+                call.response_size = response_size(response);
+                let response = Box::new(std::mem::replace(response, kafka::messages::Response::None));
+                call.response = Some(Outgoing { cause, reply: Some((*to, response)) });
+                responses.push(to.connection);
+                false
+            }
+            _ => true,
+        });
+        responses
+    }
+
+    /// Assigns a step's reads from the disk to its largest Fetch response. Kafka's handler only locates the records,
+    /// and the network thread reads them when it sends the response.
+    fn leave_cold_read_to_network_thread(&mut self, disk: &mut DiskWork, responses: &[ConnectionId]) {
+        let size = |id: &ConnectionId| {
+            let call = self.peers.get(id)?.call.as_ref().filter(|call| call.api == Some(ApiKey::Fetch))?;
+            Some((call.response_size.bytes, *id))
+        };
+        if disk.read > 0
+            && let Some((_, id)) = responses.iter().filter_map(size).max()
+            && let Some(call) = self.call_mut(id)
+        {
+            call.cold_read = std::mem::take(&mut disk.read);
+        }
+    }
+
+    /// Returns the time that a step takes to load, recover, flush or close logs.
+    fn loading_time(&mut self, step: &Step<'_>, disk: DiskWork) -> Micros {
+        let in_total = if disk.opened > 0 { step.broker.recovered_bytes() } else { 0 };
+        let recovered = in_total.saturating_sub(self.recovered_bytes);
+        self.recovered_bytes += recovered;
+        let is_flushed_segment = |access: &&Access| matches!(access, Access::Flushed { segment: Some(_) });
+        let segments = disk.opened.max(step.accesses.iter().filter(is_flushed_segment).count() as u64);
+        let costs = &self.spec.costs;
+        let cpu = (segments * costs.segment).saturating_add(recovered / 1000 * costs.recovery_kilobyte);
+        let threads = u64::from(self.config.recovery_threads.min(self.spec.cores)).min(segments).max(1);
+        let read = self.disk_nanos(disk.cold_bytes.min(recovered), Micros::ZERO);
+        to_micros(
+            (cpu.saturating_mul(self.cpu_slowdown) / threads).saturating_add(read).saturating_add(disk.write),
+        )
+    }
+
+    /// Postpones the end of a clean shutdown until the logs have been flushed and closed.
+    fn delay_exit(&mut self, effects: &mut Vec<Effect>, until: Time) {
+        if let Some(index) =
+            effects.iter().position(|effect| matches!(effect, Effect::Exit(ExitReason::ShutDown)))
+        {
+            effects.truncate(index);
+            // Kafka closes its connections before it flushes and closes the logs.
+            effects.extend(self.peers.keys().map(|connection| Effect::HangUp { connection: *connection }));
+            self.is_exiting = true;
+            self.timers.insert((until, Timer::Exit));
+        }
+    }
+
+    fn change_partitions(&mut self, changed: &[TopicPartition]) {
+        let mut partitions = changed.to_vec();
+        partitions.sort_unstable();
+        partitions.dedup();
+        if !partitions.is_empty() {
+            self.lock(&partitions);
+            self.partition_changes.push_back(partitions);
+            if self.partition_changes.len() == 1 {
+                self.start_partition_changes();
+            }
+        }
+    }
+
+    fn start_partition_changes(&mut self) {
+        if let Some(partitions) = self.partition_changes.front() {
+            self.use_cpu(
+                partitions.len() as u64 * self.spec.costs.partition_change,
+                Waiter::PartitionChanges,
+            );
+        }
+    }
+
+    pub(super) fn on_partitions_changed(&mut self) {
+        let partitions = self.partition_changes.pop_front().unwrap_or_default();
+        self.unlock(&partitions);
+        self.start_partition_changes();
+    }
+}
