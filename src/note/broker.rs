@@ -1,7 +1,7 @@
 //! The events that a broker process reports to the simulator.
 
 use super::notes;
-use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, TopicPartition};
 use crate::messages::ApiKey;
 use crate::time::Micros;
 use std::sync::Arc;
@@ -107,6 +107,97 @@ notes! {
             /// The partitions that the request writes to.
             partitions: Vec<TopicPartition>,
         },
+        /// No request handler thread is idle, and a request has been in the request queue for a long time.
+        HandlersBusy {
+            /// The number of handler threads that use or wait for a core.
+            on_cpu: u64,
+            /// The number of handler threads that wait for the disk.
+            on_disk: u64,
+            /// The number of handler threads that wait for the lock of a log.
+            on_lock: u64,
+            /// The number of requests in the request queue.
+            queued: usize,
+            /// How long the oldest request has been in the queue.
+            waited: Micros,
+        },
+        /// The request queue is full, so a network thread blocks.
+        RequestQueueFull {
+            /// The capacity of the queue.
+            capacity: usize,
+        },
+        /// A network thread waited for the disk, because the records of a Fetch response were not in the page cache.
+        ColdRead {
+            /// The number of the network thread.
+            thread: usize,
+            /// The node that sent the Fetch request.
+            client: NodeId,
+            /// How long the thread waited.
+            took: Micros,
+            /// The number of connections that the thread serves.
+            connections: usize,
+        },
+        /// A resource of the broker's machine was in use for nearly all of the last second.
+        Saturated {
+            /// The name of the resource, such as `disk`.
+            resource: &'static str,
+        },
+        /// The page cache holds so much dirty data that appends wait for the disk.
+        WritersThrottled,
+        /// The listen backlog is full, so the operating system dropped a connection attempt.
+        BacklogFull {
+            /// The configured size of the backlog.
+            size: u32,
+        },
+        /// The acceptor leaves new connections in the backlog because of a limit.
+        AcceptorWaits {
+            /// The name of the setting that has the limit.
+            setting: &'static str,
+        },
+        /// The broker closed a connection because of a limit.
+        ConnectionClosed {
+            /// The node that had opened the connection.
+            client: NodeId,
+            /// The name of the setting that has the limit.
+            setting: &'static str,
+        },
+        /// The broker handles a request although its sender has already closed the connection.
+        ClientHasGone {
+            /// The node that sent the request.
+            client: NodeId,
+            /// The API of the request.
+            api: ApiKey,
+        },
+        /// The broker needs time to load its logs at start-up.
+        LogsLoaded {
+            /// The number of log segments.
+            segments: u64,
+            /// The size of the segments that must be recovered.
+            recovered_bytes: u64,
+            /// The time that loading takes.
+            took: Micros,
+        },
+        /// The broker needs time to flush and close its logs at shutdown.
+        LogsClosed {
+            /// The time that this takes.
+            took: Micros,
+        },
+        /// A Produce request has reached the next stage on its way through the broker's threads. Reported only to a
+        /// scenario that lists this event under `sees`.
+        RequestStage {
+            /// The node that sent the request.
+            client: NodeId,
+            /// The stage that the request has reached.
+            stage: RequestStage,
+            /// The number of the network thread or request handler thread that this stage concerns.
+            thread: usize,
+        },
+        /// The broker has sent the response to a Produce request. Reported together with `RequestStage`.
+        RequestCompleted {
+            /// `TotalTimeMs`.
+            total: Micros,
+            /// The request queue time, local time, remote time, response queue time and response send time.
+            parts: Vec<Micros>,
+        },
         /// A log cleaner thread died, because it could not decode a batch.
         CleanerThreadDied {
             /// The partition that the thread was compacting.
@@ -124,4 +215,22 @@ notes! {
             holds_response: bool,
         },
     }
+}
+
+/// The place of a request on its way through a broker's threads.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum RequestStage {
+    /// A network thread reads the request.
+    Reading,
+    /// The request is in the request queue, or its network thread waits for room there.
+    Queued,
+    /// A request handler thread has taken the request.
+    Handling,
+    /// The handler thread has finished, and the request waits in a purgatory or in a coordinator.
+    Delayed,
+    /// The response is in the response queue.
+    Responded,
+    /// A network thread writes the response.
+    Sending,
 }

@@ -17,7 +17,7 @@ pub mod transaction;
 pub mod value;
 pub mod zookeeper;
 
-pub use broker::BrokerNote;
+pub use broker::{BrokerNote, RequestStage};
 pub use client::ClientNote;
 pub use controller::ControllerNote;
 pub use group::GroupNote;

@@ -12,7 +12,9 @@ use crate::world::facts::{EventId, LifeEvent};
 use crate::world::faults::Code;
 use crate::world::nodes::{Process, Status};
 use kafka::ids::{ConnectionId, NodeId};
-use kafka::node::{Channel, ExitReason};
+use kafka::messages::ApiKey;
+use kafka::node::{Channel, Effect, ExitReason};
+use kafka::note::{BrokerNote, Note};
 use std::sync::Arc;
 
 impl World {
@@ -32,6 +34,9 @@ impl World {
             server.set_spec(spec, now);
         } else {
             let mut server = Server::new(spec, broker, &machine.disk, now);
+            if self.kernel.follows_requests {
+                server.follow_requests();
+            }
             machine.disk.list_accesses();
             let open = self.kernel.network.connections.all();
             for connection in
@@ -44,6 +49,11 @@ impl World {
         }
         self.reschedule(node);
         self.finish(id);
+    }
+
+    /// Makes the brokers whose machines are described later report each stage of each Produce request.
+    pub(crate) fn follow_requests(&mut self) {
+        self.kernel.follows_requests = true;
     }
 
     /// Returns the description of a node's machine, if it has one.
@@ -78,6 +88,7 @@ impl World {
             Packet::Syn => self.attempt_connection(node, inbound.connection, inbound.cause, 0),
             _ => self.server(node).receive(inbound, now).and_then(|inbound| self.packet_received(inbound)),
         };
+        self.record_reports(node);
         self.reschedule(node);
         event
     }
@@ -116,8 +127,9 @@ impl World {
         };
         let channel = connection.and_then(|id| Some(self.kernel.network.connections.get(id)?.channel));
         let now = self.nodes.now;
-        let item = self.server(node).offer(item, channel, now)?;
-        self.take_step(node, item)
+        let item = self.server(node).offer(item, channel, now);
+        self.record_reports(node);
+        self.take_step(node, item?)
     }
 
     fn take_step(&mut self, node: NodeId, item: Item) -> Option<EventId> {
@@ -139,9 +151,10 @@ impl World {
             .expect("the node's machine is described")
             .set_slowdown(machine.slow, &machine.disk);
         let mut event = None;
-        while event.is_none()
-            && let Some(action) = self.server(node).next_action(now)
-        {
+        while event.is_none() {
+            let action = self.server(node).next_action(now);
+            self.record_reports(node);
+            let Some(action) = action else { break };
             event = self.perform(node, action);
         }
         self.reschedule(node);
@@ -152,6 +165,12 @@ impl World {
         let now = self.nodes.now;
         match action {
             Action::Handle { item, client, thread_time } => {
+                if let Work::Request { reply_to, request, .. } = &item.work
+                    && self.kernel.network.as_opened(reply_to.connection).is_none()
+                    && request.api() != ApiKey::Fetch
+                {
+                    self.record_note(node, BrokerNote::ClientHasGone { client, api: request.api() });
+                }
                 let process = Arc::make_mut(&mut self.nodes.slots[usize::from(node.0)].process);
                 if let Process::Broker(broker) = process {
                     broker.record_request_time(client, thread_time, now);
@@ -185,6 +204,18 @@ impl World {
                 None
             }
         }
+    }
+
+    fn record_reports(&mut self, node: NodeId) {
+        for note in self.server(node).take_reports() {
+            self.record_note(node, note);
+        }
+    }
+
+    /// Records what happened in a broker's threads between two events. The note belongs to the earlier event.
+    fn record_note(&mut self, node: NodeId, note: BrokerNote) {
+        let (last, now) = (EventId(self.kernel.events.saturating_sub(1)), self.nodes.now);
+        self.apply_effect(node, last, now, Effect::Note(Box::new(Note::Broker(note))));
     }
 
     /// Runs `action` as an event of a machine in which its process takes no step.

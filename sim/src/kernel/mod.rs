@@ -66,6 +66,8 @@ pub(crate) struct Kernel {
     pub check: bool,
     /// Whether a scenario has described any broker's machine ([`crate::load`]).
     pub has_described_machines: bool,
+    /// Whether brokers on described machines report each stage of each Produce request.
+    pub follows_requests: bool,
     /// The number of events handled so far.
     pub events: u64,
     /// The id of the earlier simulation event that caused the event which is being handled now.

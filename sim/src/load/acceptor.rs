@@ -14,6 +14,7 @@ use super::pool::CONTROL_PLANE;
 use super::{Action, Server, Timer};
 use kafka::ids::ConnectionId;
 use kafka::node::Channel;
+use kafka::note::BrokerNote;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -46,7 +47,11 @@ impl Server {
         if has_room || !self.serves(channel) || self.is_control_plane(channel) {
             return true;
         }
+        self.now = now;
         self.acceptor.dropped += 1;
+        if self.is_news("backlog", 1) {
+            self.report(BrokerNote::BacklogFull { size: self.config.listen_backlog });
+        }
         self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
         false
     }
@@ -99,15 +104,17 @@ impl Server {
     pub(super) fn accept(&mut self) {
         while let Some(&id) = self.acceptor.backlog.front() {
             let rate = u64::from(self.config.max_connection_creation_rate);
-            if self.acceptor.open >= u64::from(self.config.max_connections) || rate == 0 {
-                return;
+            if self.acceptor.open >= u64::from(self.config.max_connections) {
+                return self.report_limit("max.connections");
             }
-            if self.acceptor.next_allowed > self.now {
-                self.timers.insert((self.acceptor.next_allowed, Timer::Accept));
-                return;
+            if rate == 0 || self.acceptor.next_allowed > self.now {
+                if rate > 0 {
+                    self.timers.insert((self.acceptor.next_allowed, Timer::Accept));
+                }
+                return self.report_limit("max.connection.creation.rate");
             }
             if self.exceeds_limit_per_ip(id) {
-                self.close(id);
+                self.close(id, "max.connections.per.ip");
                 continue;
             }
             let Some(processor) = self.processor_with_room() else { return };
@@ -115,6 +122,12 @@ impl Server {
             self.acceptor.next_allowed = self.now + Micros(1_000_000 / rate);
             self.assign(id, processor);
             self.set_up(id, processor);
+        }
+    }
+
+    fn report_limit(&mut self, setting: &'static str) {
+        if self.is_news(setting, 1) {
+            self.report(BrokerNote::AcceptorWaits { setting });
         }
     }
 
@@ -146,8 +159,9 @@ impl Server {
         self.peers.get_mut(&id).expect("an accepted connection is tracked").processor = Some(processor);
     }
 
-    /// Closes a connection from the broker's side.
-    pub(super) fn close(&mut self, id: ConnectionId) {
+    /// Closes a connection from the broker's side, because of the given setting.
+    pub(super) fn close(&mut self, id: ConnectionId, setting: &'static str) {
+        self.report(BrokerNote::ConnectionClosed { client: self.peers[&id].client.node, setting });
         self.remove_peer(id);
         self.actions.push_back(Action::Close(id));
     }
@@ -185,7 +199,7 @@ impl Server {
         let (expired, recent): (Vec<_>, Vec<_>) = unused
             .map(|(id, peer)| (*id, peer.last_used))
             .partition(|(_, used)| self.now.since(*used) > limit);
-        expired.into_iter().for_each(|(id, _)| self.close(id));
+        expired.into_iter().for_each(|(id, _)| self.close(id, "connections.max.idle.ms"));
         if let Some(oldest) = recent.into_iter().map(|(_, used)| used).min() {
             self.schedule_idle_check(oldest);
         }

@@ -7,6 +7,7 @@ use crate::world::facts::EventId;
 use kafka::ids::NodeId;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Channel, ReplyTo};
+use kafka::note::RequestStage as Stage;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -34,21 +35,6 @@ pub(super) struct Peer {
     pub last_used: Time,
 }
 
-/// The place of a request on its way through the broker.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Stage {
-    /// A network thread will read the request, or is reading it.
-    Reading,
-    /// The request is in the request queue, or its network thread waits for room there.
-    Queued,
-    /// A request handler thread has taken the request. The request may then wait in a purgatory.
-    Handling,
-    /// The response is in the response queue.
-    Responded,
-    /// A network thread has begun to write the response.
-    Sending,
-}
-
 /// A response that has not been sent yet.
 #[derive(Clone, Debug)]
 pub(crate) struct Outgoing {
@@ -70,11 +56,11 @@ pub(super) struct Call {
     pub response_size: Size,
     /// The disk time in nanoseconds to read the records of the response that are not in the page cache.
     pub cold_read: u64,
-    /// The time at which the handler thread finished, if it has.
-    pub handled: Option<Time>,
+    /// The index of the request handler thread that has taken the request.
+    pub handler: usize,
     arrived: Time,
-    /// The time at which the request entered each [`Stage`].
-    entered: [Time; 5],
+    /// The time at which the request entered or skipped each [`Stage`].
+    entered: [Time; 6],
 }
 
 impl Call {
@@ -93,16 +79,18 @@ impl Call {
             response: None,
             response_size: Size::default(),
             cold_read: 0,
-            handled: None,
-            entered: [now; 5],
+            handler: 0,
+            entered: [now; 6],
         }
     }
 
-    /// Moves the request to the next stage.
+    /// Moves the request to the next stage. Only `Delayed` may be skipped.
     pub fn transition(&mut self, to: Stage, now: Time) {
-        assert_eq!(to as usize, self.stage as usize + 1, "a request goes from {:?} to {to:?}", self.stage);
+        let (from, next) = (self.stage, self.stage as usize + 1);
+        let is_valid = to as usize == next || (from, to) == (Stage::Handling, Stage::Responded);
+        assert!(is_valid, "a request cannot go from {from:?} to {to:?}");
         self.stage = to;
-        self.entered[to as usize] = now;
+        self.entered[next..=to as usize].fill(now);
     }
 
     pub fn stage(&self) -> Stage {
@@ -132,8 +120,7 @@ impl Call {
 
     /// Returns how long each stage took, for a request whose response was sent completely at `now`.
     pub fn times(&self, client: Client, now: Time) -> RequestTimes {
-        let [_, queued, handling, responded, sending] = self.entered;
-        let handled = self.handled.unwrap_or(responded).min(responded);
+        let [_, queued, handling, handled, responded, sending] = self.entered;
         RequestTimes {
             api: self.api,
             client: client.node,

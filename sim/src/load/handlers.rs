@@ -11,7 +11,6 @@
 //!
 //! Left out: Kafka also holds a log's lock while it validates the records; the callback queue of transaction checks.
 
-use super::call::Stage;
 use super::pool::CONTROL_PLANE;
 use super::storage::DiskWork;
 use super::usage::{Activity, Measurement};
@@ -20,6 +19,7 @@ use crate::kernel::work::Work;
 use kafka::ids::{ConnectionId, TopicPartition};
 use kafka::messages::{ApiKey, Request};
 use kafka::node::Channel;
+use kafka::note::{BrokerNote, RequestStage as Stage};
 use kafka::time::Micros;
 use std::collections::VecDeque;
 
@@ -65,9 +65,13 @@ impl Server {
     /// Puts a connection's request into the request queue. Returns false if the queue is full. The network thread must
     /// then block until a handler thread lets it continue.
     pub(super) fn queue_request(&mut self, id: ConnectionId, processor: usize) -> bool {
+        self.check_queue_time();
         let (queue, capacity) = self.queue_of(processor);
         if queue.requests.len() >= capacity {
             queue.blocked.push_back((id, processor));
+            if self.is_news("full request queue", 1) {
+                self.report(BrokerNote::RequestQueueFull { capacity });
+            }
             return false;
         }
         queue.requests.push_back(id);
@@ -85,6 +89,7 @@ impl Server {
     /// Lets a handler thread start on the oldest request in its queue. The thread becomes idle if there is none.
     pub(super) fn take_request(&mut self, handler: usize) {
         let now = self.now;
+        self.check_queue_time();
         let takes_requests = handler == CONTROL_PLANE || self.handlers.data_plane().contains(&handler);
         let (queue, _) = self.queue_of(handler);
         let Some(id) = takes_requests.then(|| queue.requests.pop_front()).flatten() else {
@@ -96,8 +101,9 @@ impl Server {
             self.finish_task(processor);
         }
         let costs = self.spec.costs;
+        self.enter_stage(id, Stage::Handling, handler);
         let nanos = self.call_mut(id).map_or(0, |call| {
-            call.transition(Stage::Handling, now);
+            call.handler = handler;
             let (_, cost) = call.costs(&costs);
             cost.request + cost.of(call.size)
         });
@@ -211,16 +217,16 @@ impl Server {
     }
 
     fn finish_request(&mut self, handler: usize) {
-        let now = self.now;
         let Handler { connection, rest } = std::mem::take(&mut self.handlers[handler]);
-        // Another thread may have completed the request already, and the connection may have a new request by now.
-        if let Some(call) = connection.and_then(|id| self.call_mut(id))
-            && call.stage() == Stage::Handling
-            && call.item.is_none()
-        {
-            call.handled.get_or_insert(now);
-        }
         rest.into_iter().flat_map(|rest| rest.responses).for_each(|id| self.queue_response(id));
+        // Another thread may have completed the request already, and the connection may have a new request by now.
+        if let Some(id) = connection
+            && self
+                .call_mut(id)
+                .is_some_and(|call| call.stage() == Stage::Handling && call.handler == handler)
+        {
+            self.enter_stage(id, Stage::Delayed, handler);
+        }
         self.take_request(handler);
     }
 

@@ -23,6 +23,7 @@ mod incoming;
 mod page_cache;
 mod pool;
 mod processors;
+mod reports;
 mod resource;
 mod spec;
 mod step;
@@ -51,6 +52,7 @@ use kafka::time::{Micros, Time};
 use page_cache::PageCache;
 use pool::Pool;
 use processors::Processor;
+use reports::Reports;
 use resource::Resource;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use storage::Storage;
@@ -133,6 +135,7 @@ pub(crate) struct Server {
     network_out: Resource<Waiter>,
     timers: BTreeSet<(Time, Timer)>,
     actions: VecDeque<Action>,
+    reports: Reports,
     storage: Storage,
     incoming: Incoming,
     acceptor: Acceptor,
@@ -188,6 +191,7 @@ impl Server {
             network_out: Resource::new(1, now),
             timers: BTreeSet::new(),
             actions: VecDeque::new(),
+            reports: Reports::default(),
             storage: Storage::new(cache),
             incoming: Incoming::default(),
             acceptor: Acceptor::default(),
@@ -240,7 +244,7 @@ impl Server {
             |peer: &Peer| peer.processor.is_some_and(|index| index > config.network_threads as usize);
         let closed: Vec<_> =
             self.peers.iter().filter(|(_, peer)| is_removed(peer)).map(|(id, _)| *id).collect();
-        closed.into_iter().for_each(|id| self.close(id));
+        closed.into_iter().for_each(|id| self.close(id, "num.network.threads"));
         for handler in self.handlers.data_plane() {
             if self.handlers.activity(handler) == Activity::Idle {
                 self.take_request(handler);
@@ -255,6 +259,9 @@ impl Server {
         let cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
         let new = Server::with_cache(self.spec.clone(), &self.config, self.is_kraft, cache, now);
         let old = std::mem::replace(self, new);
+        if old.follows_requests() {
+            self.follow_requests();
+        }
         let received = old.actions.iter().filter_map(|action| match action {
             Action::Arrive(inbound) => Some(inbound),
             _ => None,
@@ -316,6 +323,7 @@ impl Server {
                 .any(|(at, timer)| *timer == Timer::Exit && *at <= now)
                 .then_some(Action::Exit);
         }
+        self.check_saturation();
         loop {
             if let Some(action) = self.actions.pop_front() {
                 return Some(action);

@@ -10,12 +10,13 @@
 //!
 //! Left out: a thread that handles several connections in one poll needs less CPU time for each; socket buffers.
 
-use super::call::{Call, Stage};
+use super::call::Call;
 use super::resource::transfer_nanos;
 use super::usage::{Activity, Measurement};
 use super::{Action, Server, Timer, Waiter};
 use crate::kernel::work::{Item, Work};
 use kafka::ids::ConnectionId;
+use kafka::note::RequestStage as Stage;
 use kafka::time::Time;
 use std::collections::VecDeque;
 
@@ -73,9 +74,8 @@ impl Server {
 
     /// Puts the response to a connection's request into the response queue of its network thread.
     pub(super) fn queue_response(&mut self, id: ConnectionId) {
-        let Some(peer) = self.peers.get_mut(&id) else { return };
-        let (Some(call), Some(processor)) = (&mut peer.call, peer.processor) else { return };
-        call.transition(Stage::Responded, self.now);
+        let Some(processor) = self.peers.get(&id).and_then(|peer| peer.processor) else { return };
+        self.enter_stage(id, Stage::Responded, processor);
         self.add_task(processor, Task::Write, id);
     }
 
@@ -92,6 +92,11 @@ impl Server {
             self.processors.set_activity(processor, Activity::Idle, now);
             return;
         };
+        match task {
+            Task::SetUp => {}
+            Task::Read => self.report_stage(id, Stage::Reading, processor),
+            Task::Write => self.enter_stage(id, Stage::Sending, processor),
+        }
         let costs = &self.spec.costs;
         let nanos = match (task, self.peers.get_mut(&id).and_then(|peer| peer.call.as_mut())) {
             (Task::SetUp, _) => costs.connection,
@@ -102,7 +107,6 @@ impl Server {
                 cost.request / 2 + cost.of(call.size)
             }
             (Task::Write, Some(call)) => {
-                call.transition(Stage::Sending, now);
                 let (cost, _) = call.costs(costs);
                 let has_no_response = call.api.is_some() && call.response_size.bytes == 0;
                 if has_no_response { 0 } else { cost.request / 2 + cost.of(call.response_size) }
@@ -119,8 +123,8 @@ impl Server {
         match (task, self.call_mut(id)) {
             (Task::SetUp, _) => self.processors[processor].new_connections -= 1,
             (_, None) => {}
-            (Task::Read, Some(call)) => {
-                call.transition(Stage::Queued, now);
+            (Task::Read, Some(_)) => {
+                self.enter_stage(id, Stage::Queued, processor);
                 if !self.queue_request(id, processor) {
                     self.processors.set_activity(processor, Activity::Blocked, now);
                     return;
@@ -131,7 +135,13 @@ impl Server {
                 self.processors.set_activity(processor, Activity::Disk, now);
                 return self.disk.submit(nanos, Waiter::Processor(processor), now);
             }
-            (Task::Write, Some(_)) => self.send(id),
+            (Task::Write, Some(_)) => {
+                if self.processors.activity(processor) == Activity::Disk {
+                    let since = self.processors.set_activity(processor, Activity::Cpu, now);
+                    self.check_cold_read(processor, id, now.since(since));
+                }
+                self.send(id);
+            }
         }
         self.finish_task(processor);
         if task == Task::SetUp {
@@ -166,7 +176,9 @@ impl Server {
         assert_eq!(call.stage(), Stage::Sending, "only a response that a network thread has written is sent");
         peer.last_used = self.now;
         self.actions.extend(call.response.take().map(|response| Action::Respond(id, response)));
-        self.actions.push_back(Action::Measure(Measurement::Request(call.times(peer.client, self.now))));
+        let times = call.times(peer.client, self.now);
+        self.report_times(&times);
+        self.actions.push_back(Action::Measure(Measurement::Request(times)));
         self.schedule_idle_check(self.now);
         self.read_next(id);
     }

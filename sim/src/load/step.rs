@@ -12,7 +12,7 @@
 //! A change of a partition's leader or ISR takes effect in its step. The partition's log is then locked until the
 //! broker has spent the CPU time for all the changes of that step.
 
-use super::call::{Outgoing, Stage, response_size};
+use super::call::{Outgoing, response_size};
 use super::resource::to_micros;
 use super::storage::DiskWork;
 use super::{Server, Thread, Timer, Waiter};
@@ -22,6 +22,7 @@ use kafka::broker::Broker;
 use kafka::ids::{ConnectionId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::node::{Effect, ExitReason};
+use kafka::note::{BrokerNote, Note, RequestStage};
 use kafka::time::{Micros, Time};
 
 /// What a broker did in one step.
@@ -60,7 +61,7 @@ impl Server {
         let is_loading = !(was_serving && self.is_serving);
         let thread = std::mem::take(&mut self.stepping);
         let mut disk = self.disk_work(&step.accesses, is_loading);
-        let responses = self.take_responses(step.event, step.effects);
+        let mut responses = self.take_responses(step.event, step.effects);
         for id in &responses {
             step.broker.muted_until(*id).into_iter().for_each(|until| self.mute(*id, until));
         }
@@ -81,8 +82,7 @@ impl Server {
         }
         match thread {
             Thread::Handler { handler, .. } => {
-                self.after_handler_step(handler, disk, step.changed, responses);
-                return delays;
+                self.after_handler_step(handler, disk, step.changed, std::mem::take(&mut responses));
             }
             Thread::Fetcher(id) if disk_nanos == 0 => self.on_fetcher_ready(id),
             Thread::Fetcher(id) => self.disk.submit(disk_nanos, Waiter::Fetcher(id), now),
@@ -92,6 +92,8 @@ impl Server {
             }
         }
         responses.into_iter().for_each(|id| self.queue_response(id));
+        step.effects
+            .extend(self.take_reports().into_iter().map(|note| Effect::Note(Box::new(Note::Broker(note)))));
         delays
     }
 
@@ -117,7 +119,7 @@ impl Server {
             }
             Effect::Reply { to, response } => {
                 // A request that arrived before the machine was described has no `Call`.
-                let call = self.call_mut(to.connection).filter(|call| call.stage() == Stage::Handling);
+                let call = self.call_mut(to.connection).filter(|call| call.stage() >= RequestStage::Handling);
                 let Some(call) = call else { return true };
                 call.response_size = response_size(response);
                 let response = Box::new(std::mem::replace(response, kafka::messages::Response::None));
@@ -156,9 +158,14 @@ impl Server {
         let cpu = (segments * costs.segment).saturating_add(recovered / 1000 * costs.recovery_kilobyte);
         let threads = u64::from(self.config.recovery_threads.min(self.spec.cores)).min(segments).max(1);
         let read = self.disk_nanos(disk.cold_bytes.min(recovered), Micros::ZERO);
-        to_micros(
-            (cpu.saturating_mul(self.cpu_slowdown) / threads).saturating_add(read).saturating_add(disk.write),
-        )
+        let cpu = cpu.saturating_mul(self.cpu_slowdown) / threads;
+        let took = to_micros(cpu.saturating_add(read).saturating_add(disk.write));
+        if disk.opened > 0 {
+            self.report(BrokerNote::LogsLoaded { segments: disk.opened, recovered_bytes: recovered, took });
+        } else if segments > 0 {
+            self.report(BrokerNote::LogsClosed { took });
+        }
+        took
     }
 
     /// Postpones the end of a clean shutdown until the logs have been flushed and closed.

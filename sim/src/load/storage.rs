@@ -12,6 +12,7 @@ use super::usage::Measurement;
 use super::{Action, Server, Timer, Waiter};
 use crate::disk::accesses::Access;
 use crate::world::spec::EXPIRES_AFTER;
+use kafka::note::BrokerNote;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -126,6 +127,9 @@ impl Server {
     /// Accounts for an append of `bytes`, and returns the nanoseconds of disk time that the writer must wait for.
     fn append(&mut self, segment: u64, bytes: u64) -> u64 {
         if self.storage.cache.throttles_writers() {
+            if self.is_news("dirty data", 1) {
+                self.report(BrokerNote::WritersThrottled);
+            }
             return self.disk_nanos(bytes, Micros::ZERO);
         }
         self.storage.cache.mark_dirty(segment, bytes, self.now);

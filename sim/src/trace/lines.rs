@@ -168,7 +168,7 @@ pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
 pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
     let mut wording = match note {
         Note::Replica(partition, note) => replica(*partition, note, scene)?,
-        Note::Broker(note) => broker(note, scene),
+        Note::Broker(note) => super::load_lines::line(note, scene).unwrap_or_else(|| broker(note, scene)),
         Note::Controller(note) => Wording { controller: true, ..controller(note, scene) },
         Note::ZooKeeper(note) => zookeeper(note, scene),
         Note::Quorum(note) => super::quorum_lines::note(note, scene),

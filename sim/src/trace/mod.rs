@@ -19,6 +19,7 @@ pub mod kept;
 mod lanes;
 pub mod layout;
 pub mod lines;
+mod load_lines;
 mod log_lines;
 pub mod message_lines;
 pub mod names;

@@ -15,7 +15,7 @@
 use super::entry::Line;
 use super::fact::{Fact, MessageEvent};
 use kafka::ids::{BrokerId, TopicPartition};
-use kafka::note::{ControllerNote, Note, ReplicaNote};
+use kafka::note::{BrokerNote, ControllerNote, Note, ReplicaNote};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -79,6 +79,7 @@ fn detail(note: &Note) -> &'static str {
         Note::Controller(ControllerNote::LeaderAndIsrWritten { unclean: true, .. }) => "unclean",
         Note::Controller(ControllerNote::LeaderAndIsrWritten { leader: BrokerId::NONE, .. }) => "nobody",
         Note::Controller(ControllerNote::LeaderAndIsrWritten { reason, .. }) => reason.name(),
+        Note::Broker(BrokerNote::Saturated { resource }) => resource,
         Note::Controller(ControllerNote::PartitionState { to, .. }) => to.name(),
         Note::Controller(ControllerNote::ReplicaState { to, .. }) => to.name(),
         _ => "",

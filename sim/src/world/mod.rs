@@ -156,6 +156,7 @@ impl World {
                 step_cost: spec.step_cost,
                 check: options.check,
                 has_described_machines: false,
+                follows_requests: false,
                 events: 0,
                 cause: EventId::default(),
                 delivered_records: 0,

@@ -324,6 +324,9 @@ impl<'a> Runner<'a> {
         if ready.scenario().sees.iter().any(|name| name.starts_with("TimerTask")) {
             world.report_timer_tasks();
         }
+        if ready.scenario().sees.iter().any(|name| name == "RequestStage") {
+            world.follow_requests();
+        }
         if ready.scenario().ties == Ties::Drawn {
             world.draw_ties();
         }

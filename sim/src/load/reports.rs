@@ -1,0 +1,156 @@
+//! Decides which conditions of a broker's threads and machine get a line in the story.
+//!
+//! An overloaded broker is slow for thousands of requests. A condition is therefore reported when it begins, and again
+//! only when it has become four times as bad, or when it returns after a pause. Reports never affect a run.
+
+use super::Server;
+use super::usage::{RequestTimes, ResourceUsage, Usage};
+use kafka::ids::ConnectionId;
+use kafka::messages::ApiKey;
+use kafka::note::{BrokerNote, RequestStage};
+use kafka::time::{Micros, Time};
+use std::collections::BTreeMap;
+
+/// A condition has ended if it was not observed for this long.
+const PAUSE: Micros = Micros(5_000_000);
+/// A wait in the request queue is reported from this length on.
+const LONG_QUEUE_TIME: Micros = Micros(100_000);
+/// A network thread's wait for the disk is reported from this length on.
+const LONG_READ: Micros = Micros(10_000);
+/// The use of a resource is averaged over at least this time.
+const SAMPLE: Micros = Micros(1_000_000);
+/// A resource is saturated if it was in use for this percentage of a sample.
+const SATURATED_PERCENT: u64 = 95;
+
+#[derive(Clone, Default, Debug)]
+pub(super) struct Reports {
+    /// The reports that the simulation kernel has not taken yet.
+    notes: Vec<BrokerNote>,
+    /// For each condition, when it was last observed, and how bad it was when it was last reported.
+    conditions: BTreeMap<&'static str, (Time, u64)>,
+    /// The start of the current sample, and the use of the machine until then.
+    sample: (Time, Usage),
+    /// Whether each stage of each Produce request is reported.
+    follows_requests: bool,
+}
+
+impl Server {
+    /// Reports each stage of each Produce request from now on.
+    pub fn follow_requests(&mut self) {
+        self.reports.follows_requests = true;
+    }
+
+    pub(super) fn follows_requests(&self) -> bool {
+        self.reports.follows_requests
+    }
+
+    /// Removes and returns the reports since the previous call.
+    pub fn take_reports(&mut self) -> Vec<BrokerNote> {
+        std::mem::take(&mut self.reports.notes)
+    }
+
+    pub(super) fn report(&mut self, note: BrokerNote) {
+        self.reports.notes.push(note);
+    }
+
+    /// Notes that a condition holds now, with the given severity. Returns whether to report it.
+    pub(super) fn is_news(&mut self, condition: &'static str, severity: u64) -> bool {
+        let known = self.reports.conditions.get(condition).filter(|(last, _)| self.now.since(*last) <= PAUSE);
+        let reported = known.map(|(_, reported)| *reported).filter(|reported| severity < 4 * reported);
+        self.reports.conditions.insert(condition, (self.now, reported.unwrap_or(severity)));
+        reported.is_none()
+    }
+
+    /// Reports that all handler threads are busy, if the oldest request in the request queue has waited for long.
+    pub(super) fn check_queue_time(&mut self) {
+        let oldest = self.request_queue.requests.front().and_then(|id| self.peers.get(id)?.call.as_ref());
+        let waited = oldest.map_or(Micros::ZERO, |call| call.time_in_stage(self.now));
+        if waited >= LONG_QUEUE_TIME && self.is_news("request queue", waited.0) {
+            let threads = self.handlers.usage(self.now).threads;
+            self.report(BrokerNote::HandlersBusy {
+                on_cpu: threads.cpu,
+                on_disk: threads.disk,
+                on_lock: threads.blocked,
+                queued: self.request_queue.requests.len(),
+                waited,
+            });
+        }
+    }
+
+    /// Reports that a network thread has waited for the disk, if the wait was long.
+    pub(super) fn check_cold_read(&mut self, processor: usize, id: ConnectionId, took: Micros) {
+        if took >= LONG_READ
+            && self.is_news("cold read", took.0)
+            && let Some(peer) = self.peers.get(&id)
+        {
+            let connections = self.peers.values().filter(|peer| peer.processor == Some(processor)).count();
+            self.report(BrokerNote::ColdRead {
+                thread: processor.saturating_sub(1),
+                client: peer.client.node,
+                took,
+                connections,
+            });
+        }
+    }
+
+    /// Ends the current sample if it is long enough, and reports the resources that were saturated during it.
+    pub(super) fn check_saturation(&mut self) {
+        let (since, before) = &self.reports.sample;
+        if self.now.since(*since.max(&self.started)) < SAMPLE {
+            return;
+        }
+        let (before, usage) = (*before, self.usage(self.now));
+        self.reports.sample = (self.now, usage);
+        let of_threads = |usage: &Usage| ResourceUsage {
+            busy: Micros(usage.network_threads.time.cpu),
+            capacity: Micros(usage.network_threads.time.total()),
+            waited: Micros::ZERO,
+        };
+        for (resource, before, after) in [
+            ("cores", before.cores, usage.cores),
+            ("disk", before.disk, usage.disk),
+            ("incoming network bandwidth", before.network_in, usage.network_in),
+            ("outgoing network bandwidth", before.network_out, usage.network_out),
+            ("network threads", of_threads(&before), of_threads(&usage)),
+        ] {
+            let percent =
+                ((after.busy.0 - before.busy.0) * 100).checked_div(after.capacity.0 - before.capacity.0);
+            if percent.is_some_and(|percent| percent >= SATURATED_PERCENT) && self.is_news(resource, 1) {
+                self.report(BrokerNote::Saturated { resource });
+            }
+        }
+    }
+
+    /// Moves a connection's request to its next stage. `thread` is the index of the thread that the stage concerns.
+    pub(super) fn enter_stage(&mut self, id: ConnectionId, stage: RequestStage, thread: usize) {
+        let now = self.now;
+        let Some(call) = self.call_mut(id) else { return };
+        call.transition(stage, now);
+        self.report_stage(id, stage, thread);
+    }
+
+    /// Reports the stage of a connection's request, if it is a Produce request and requests are followed.
+    pub(super) fn report_stage(&mut self, id: ConnectionId, stage: RequestStage, thread: usize) {
+        if self.reports.follows_requests
+            && let Some(peer) = self.peers.get(&id)
+            && peer.call.as_ref().is_some_and(|call| call.api == Some(ApiKey::Produce))
+        {
+            let (client, thread) = (peer.client.node, thread.saturating_sub(1));
+            self.report(BrokerNote::RequestStage { client, stage, thread });
+        }
+    }
+
+    /// Reports the times of a completed request, if it is a Produce request and requests are followed.
+    pub(super) fn report_times(&mut self, times: &RequestTimes) {
+        if self.reports.follows_requests && times.api == Some(ApiKey::Produce) {
+            let parts = vec![
+                times.request_queue,
+                times.local,
+                times.remote,
+                times.response_queue,
+                times.response_send,
+            ];
+            self.report(BrokerNote::RequestCompleted { total: times.total(), parts });
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The lines about the threads and the machine of a broker whose machine is described.
+
+use super::Zoom;
+use super::lines::{Scene, Wording, listed, plain};
+use kafka::note::{BrokerNote, RequestStage};
+use kafka::time::Micros;
+
+/// Returns the line for a note about threads, queues or connections, or `None` for any other note.
+pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
+    let name = |node: &kafka::ids::NodeId| scene.nodes.name(*node);
+    let text = match note {
+        BrokerNote::HandlersBusy { on_cpu, on_disk, on_lock, queued, waited } => {
+            let threads = [(on_disk, "disk"), (on_lock, "log lock"), (on_cpu, "CPU")];
+            let threads = threads.iter().filter(|(count, _)| **count > 0);
+            let threads: Vec<_> = threads.map(|(count, what)| format!("{what}: {count}")).collect();
+            let (threads, waited) = (threads.join(", "), time(*waited));
+            format!("has NO IDLE handler thread ({threads}); {queued} queued, the oldest for {waited}")
+        }
+        BrokerNote::RequestQueueFull { capacity } => {
+            format!("has a FULL request queue ({capacity}): its network threads block")
+        }
+        BrokerNote::ColdRead { thread, client, took, connections } => {
+            let (client, took) = (name(client), time(*took));
+            format!(
+                "network thread {thread} ({connections} connections) waited {took} for the DISK to serve {client}"
+            )
+        }
+        BrokerNote::Saturated { resource } => format!("has SATURATED its {resource}"),
+        BrokerNote::WritersThrottled => {
+            "has too much dirty data in its page cache: appends WAIT for the disk".into()
+        }
+        BrokerNote::BacklogFull { size } => {
+            format!("has a FULL listen backlog ({size}): connection attempts are dropped and repeated")
+        }
+        BrokerNote::AcceptorWaits { setting } => format!("DELAYS new connections: it has reached {setting}"),
+        BrokerNote::ConnectionClosed { client, setting } => {
+            let line = listed(Zoom::Story, "closes a connection of ", name(client), format!(" ({setting})"));
+            return Some(Wording { once: true, ..line });
+        }
+        BrokerNote::ClientHasGone { client, api } => {
+            let before = format!("handles a {} request of ", api.name_in(scene.era()));
+            let line = listed(Zoom::Story, before, name(client), " whose connection is already CLOSED");
+            return Some(Wording { once: true, ..line });
+        }
+        BrokerNote::LogsLoaded { segments, recovered_bytes, took } => {
+            let took = time(*took);
+            match recovered_bytes {
+                0 => format!("needs {took} to load {segments} log segments"),
+                bytes => format!("needs {took} to load {segments} log segments and to recover {bytes} bytes"),
+            }
+        }
+        BrokerNote::LogsClosed { took } => format!("needs {} to flush and close its logs", time(*took)),
+        BrokerNote::RequestStage { client, stage, thread } => request_stage(name(client), *stage, *thread),
+        BrokerNote::RequestCompleted { total, parts } => {
+            let names = ["request queue", "local", "remote", "response queue", "send"];
+            let parts: Vec<_> = names
+                .iter()
+                .zip(parts)
+                .map(|(name, part)| format!("{name} {}", milliseconds(*part)))
+                .collect();
+            format!("TotalTimeMs {}: {}", milliseconds(*total), parts.join(", "))
+        }
+        _ => return None,
+    };
+    Some(plain(Zoom::Story, text))
+}
+
+fn request_stage(client: &str, stage: RequestStage, thread: usize) -> String {
+    match stage {
+        RequestStage::Reading => {
+            format!("network thread {thread} reads a Produce request of {client}, and mutes the connection")
+        }
+        RequestStage::Queued => {
+            format!("network thread {thread} puts the request of {client} into the request queue")
+        }
+        RequestStage::Handling => format!("handler thread {thread} takes the request of {client}"),
+        RequestStage::Delayed => {
+            format!("handler thread {thread} is free; the request of {client} is in the purgatory")
+        }
+        RequestStage::Responded => format!("queues the response to {client} for network thread {thread}"),
+        _ => format!("network thread {thread} writes the response to {client}, then unmutes the connection"),
+    }
+}
+
+/// Formats a duration in milliseconds with two decimals.
+fn milliseconds(span: Micros) -> String {
+    format!("{}.{:02}", span.0 / 1000, span.0 % 1000 / 10)
+}
+
+/// Formats a duration in whole milliseconds, or in seconds with one decimal from 10 s on.
+fn time(span: Micros) -> String {
+    match span.millis() {
+        millis @ ..10_000 => format!("{millis} ms"),
+        millis => format!("{}.{} s", millis / 1000, millis % 1000 / 100),
+    }
+}
