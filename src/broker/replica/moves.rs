@@ -197,14 +197,17 @@ impl ReplicaManager {
         is_obsolete: impl Fn(&PartitionLog) -> bool,
         env: &mut Env<'_>,
     ) {
-        let ended: Vec<_> =
-            self.moves.future_logs().filter(|log| is_obsolete(log)).map(PartitionLog::partition).collect();
-        ended.into_iter().for_each(|tp| self.cancel_move(tp, env));
+        self.cancel_matching_moves(|moving| is_obsolete(&moving.future), env);
     }
 
     /// Cancels all replica moves into a log directory, after that directory has failed.
     pub(super) fn abandon_moves_to(&mut self, directory: usize, env: &mut Env<'_>) {
-        let ended: Vec<_> = self.moves.future_logs_in(directory).map(|future| future.partition()).collect();
+        self.cancel_matching_moves(|moving| moving.to == directory, env);
+    }
+
+    fn cancel_matching_moves(&mut self, matches: impl Fn(&ReplicaMove) -> bool, env: &mut Env<'_>) {
+        let ended: Vec<_> =
+            self.moves.all.iter().filter(|(_, moving)| matches(moving)).map(|(tp, _)| *tp).collect();
         ended.into_iter().for_each(|tp| self.cancel_move(tp, env));
     }
 
