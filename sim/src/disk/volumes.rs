@@ -36,6 +36,16 @@ pub(super) struct Volume {
     capacity: Option<u64>,
 }
 
+/// The faults that currently affect a volume, including those of the whole disk.
+pub(crate) struct VolumeState {
+    /// Whether every operation on the volume fails with EIO.
+    pub broken: bool,
+    /// Whether a fault makes every write to the volume fail with ENOSPC.
+    pub full: bool,
+    /// The capacity of the volume in bytes, if it has a limit.
+    pub capacity: Option<u64>,
+}
+
 impl Volume {
     /// Returns whether the volume has neither of the injected faults `Broken` and `Full`.
     pub(super) fn is_sound(&self) -> bool {
@@ -86,17 +96,20 @@ impl SimDisk {
     /// Returns whether injecting `fault` into the volume at `path` would have no effect, for example because the volume
     /// already has that fault.
     pub(crate) fn volume_ignores(&self, path: &str, fault: VolumeFault) -> bool {
-        let volume = self.volume_at(path).map(|number| self.volumes[usize::from(number)].clone());
-        let volume = volume.unwrap_or_default();
+        let volume = self.volume(path);
         fault != VolumeFault::Wipe && volume.after(fault) == volume
     }
 
-    /// Returns the state of the volume at the log directory `path`: whether it is broken, whether it was made full, and
-    /// its capacity in bytes if it has a limit. A fault of the whole disk counts for each of its volumes.
-    pub(crate) fn volume_state(&self, path: &str) -> (bool, bool, Option<u64>) {
-        let volume = self.volume_at(path).map(|number| self.volumes[usize::from(number)].clone());
-        let Volume { broken, full, capacity, .. } = volume.unwrap_or_default();
-        (broken || self.broken, full || self.full, capacity)
+    /// Returns the state of the volume at the log directory `path`. A fault of the whole disk counts for each of its
+    /// volumes.
+    pub(crate) fn volume_state(&self, path: &str) -> VolumeState {
+        let Volume { broken, full, capacity, .. } = self.volume(path);
+        VolumeState { broken: broken || self.broken, full: full || self.full, capacity }
+    }
+
+    /// Returns a copy of the volume that contains `path`, or a working volume if it has never had a fault.
+    fn volume(&self, path: &str) -> Volume {
+        self.volume_at(path).map(|number| self.volumes[usize::from(number)].clone()).unwrap_or_default()
     }
 
     /// Returns the total size in bytes of the files below a directory.

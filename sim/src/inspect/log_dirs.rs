@@ -28,9 +28,16 @@ pub(crate) fn log_directories(world: &World, node: NodeId) -> Vec<LogDirectory> 
     let mut paths = BTreeSet::from_iter(disk.log_directories());
     paths.extend(offline.iter().map(|path| (*path).to_owned()));
     let describe = |path: String| {
-        let (broken, full, capacity) = disk.volume_state(&path);
+        let volume = disk.volume_state(&path);
         let (used, offline) = (disk.bytes_in(&path), offline.contains(path.as_str()));
-        LogDirectory { path, used, capacity, broken, full, offline }
+        LogDirectory {
+            path,
+            used,
+            capacity: volume.capacity,
+            broken: volume.broken,
+            full: volume.full,
+            offline,
+        }
     };
     paths.into_iter().map(describe).collect()
 }

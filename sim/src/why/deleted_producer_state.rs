@@ -8,6 +8,7 @@
 use super::case::Case;
 use super::known::{replace_steps, set};
 use crate::checkers::Violation;
+use crate::checkers::properties::has_size_and_time_of;
 use crate::scenario::step::Step;
 use crate::world::World;
 
@@ -55,7 +56,7 @@ pub(super) fn evidence(world: &World, violation: &Violation) -> Option<String> {
         (ghost.committed_at(violation.offset)?.batch, &ghost.replicas[ghost.current_leader()?]);
     let mut deleted =
         ghost.committed.iter().map(|old| old.batch).take_while(|old| old.last_offset < leader.start);
-    let first = deleted.find(|old| (old.size, old.max_timestamp) == (again.size, again.max_timestamp))?;
+    let first = deleted.find(|old| has_size_and_time_of(old, &again))?;
     Some(format!(
         "The batch at offset {offset} of {partition} was deleted before its retry arrived: the log of the leader, \
          {broker}, starts at offset {start}.",

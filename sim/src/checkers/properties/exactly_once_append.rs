@@ -54,7 +54,8 @@ fn problem(ghost: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
     Some((first.base_offset, again.base_offset))
 }
 
-fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
+/// Returns whether two batches have the same size and the same maximum timestamp, as a batch and its retry do.
+pub(crate) fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 

@@ -65,4 +65,5 @@ pub(in crate::checkers) mod whole_transaction;
 
 use super::*;
 
+pub(crate) use exactly_once_append::has_size_and_time_of;
 pub(crate) use no_silent_gap::KEPT_POSITION;
