@@ -202,13 +202,12 @@ fn deleted_offsets_lost(run: &Run<'_>, partition: TopicPartition) -> Option<Stri
 }
 
 fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<String> {
-    let (mut observer, mut found) = (Observer::new(violation.partition), None);
+    let mut observer = Observer::new(violation.partition);
     run.first(|world| {
         observer.look(world);
-        found = observer.evidence(world);
         None
     });
-    found
+    observer.evidence()
 }
 
 fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> {

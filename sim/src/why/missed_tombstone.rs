@@ -93,7 +93,8 @@ pub(super) struct Observer {
     partition: TopicPartition,
     /// The tombstones and transaction markers that any replica has appended, by offset.
     endings: BTreeMap<Offset, Ended>,
-    replicas: BTreeMap<NodeId, Replica>,
+    /// The name of each broker that has a replica of the partition, and the state of that replica.
+    replicas: BTreeMap<NodeId, (String, Replica)>,
 }
 
 impl Observer {
@@ -106,7 +107,10 @@ impl Observer {
     pub(super) fn look(&mut self, world: &World) {
         for (node, broker) in world.nodes.brokers() {
             let Some(view) = broker.replica(self.partition) else { continue };
-            let replica = self.replicas.entry(node).or_default();
+            let (_, replica) = self
+                .replicas
+                .entry(node)
+                .or_insert_with(|| (world.nodes.name(node).to_string(), Replica::default()));
             let (start, end) = (view.log.start_offset(), view.log.end_offset());
             if end == replica.end || !world.disk(node).is_readable() {
                 continue;
@@ -128,8 +132,8 @@ impl Observer {
     /// if no replica missed one.
     ///
     /// A missed tombstone does not count if the replica has a later non-transactional record with the same key.
-    pub(super) fn evidence(&self, world: &World) -> Option<String> {
-        self.replicas.iter().find_map(|(node, replica)| {
+    pub(super) fn evidence(&self) -> Option<String> {
+        self.replicas.values().find_map(|(broker, replica)| {
             let (ended, offset) = replica.missed.iter().next()?;
             let tombstone_or_marker = match ended {
                 Ended::Value(key) => {
@@ -140,7 +144,6 @@ impl Observer {
             Some(format!(
                 "{broker} never copied the {tombstone_or_marker} at offset {offset} of {partition}: the \
                  leader's cleaner had removed it.",
-                broker = world.nodes.name(*node),
                 partition = self.partition,
             ))
         })
