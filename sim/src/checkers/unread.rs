@@ -198,16 +198,19 @@ impl Checks {
                 continue;
             };
             let Some(first) = offset.or(record.batch.map(|batch| batch.base_offset)) else { continue };
-            let has_expired = removed.is_some_and(|removed| removed.cause.is_retention());
+            let has_expired = match (removed, &record.fate) {
+                (Some(removed), _) if removed.cause.is_retention() => true,
+                // Compaction removed the record before DeleteRecords could delete it.
+                (Some(_), Fate::Deleted(_)) => continue,
+                (_, Fate::Kept | Fate::KeptFrom(_) | Fate::Waiting | Fate::Deleted(_)) => false,
+                _ => continue,
+            };
             let is_committed = self
                 .ledger
                 .transactions
                 .of(send.id)
                 .is_none_or(|transaction| transaction.end == End::Committed);
-            let is_compacted = removed.is_some() && !has_expired && matches!(record.fate, Fate::Deleted(_));
-            let was_readable = has_expired
-                || matches!(record.fate, Fate::Kept | Fate::KeptFrom(_) | Fate::Waiting | Fate::Deleted(_));
-            if !is_committed || is_compacted || !was_readable {
+            if !is_committed {
                 continue;
             }
             let requested = self.history.get(send.partition).map_or(Offset::ZERO, |ghost| ghost.ordered);

@@ -67,12 +67,9 @@ impl Unmatched {
             removed.sum::<usize>() as u64
         };
         let is_cleaned = life.is_some_and(|life| !life.cleaned.is_empty());
-        Unmatched {
-            expired: expired.collect(),
-            in_log: leader.map_or_else(|| ghost.replicas.iter().map(of_log).max().unwrap_or(0), of_log),
-            stored: leader.map_or(0, |leader| of_log(leader) - removed_from(leader)),
-            is_cleaned,
-        }
+        let in_log = leader.map_or_else(|| ghost.replicas.iter().map(of_log).max().unwrap_or(0), of_log);
+        let stored = leader.map_or(0, |leader| in_log - removed_from(leader));
+        Unmatched { expired: expired.collect(), in_log, stored, is_cleaned }
     }
 
     /// Removes one record from the front of `expired` for each record of `send`. Returns the time and cause of the last
