@@ -79,8 +79,8 @@ written!(LogDirFault);
 
 impl<'de> Deserialize<'de> for LogDirFault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // The scope selects which keyword aliases apply during parsing. Do not use `Scope::Fault`, the usual scope for
-        // disk faults: it would translate `repaired` to `mended`, which `LogDirFault` does not accept.
+        // Parse with the keyword aliases of steps. The aliases of disk faults (`Scope::Fault`) would replace `repaired`
+        // with an older keyword that `LogDirFault` does not accept.
         LogDirFault::deserialize(WordOrEntry(deserializer, Scope::Step))
     }
 }
