@@ -193,6 +193,9 @@ notes! {
         },
         /// A truncation or the deletion of the replica ended a round of compaction early.
         CleaningAborted,
+        /// The log cleaner ended a round of compaction early, because the broker has learned that the topic's
+        /// `cleanup.policy` no longer includes `compact`.
+        CleaningAbortedByPolicy,
         /// The log cleaner cannot decode a batch, and skips the partition until the broker restarts.
         Uncleanable,
         /// The replica fetcher marked the partition as failed. It does not fetch the partition until the controller

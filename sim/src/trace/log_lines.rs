@@ -69,6 +69,10 @@ pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<
         ReplicaNote::CleaningAborted => {
             (Zoom::Messages, "the cleaner aborts compaction of this log".to_owned())
         }
+        ReplicaNote::CleaningAbortedByPolicy => (
+            Zoom::Story,
+            "ABORTS compaction: it has learned that cleanup.policy no longer includes compact".to_owned(),
+        ),
         ReplicaNote::Uncleanable => {
             (Zoom::Story, "its log is UNCLEANABLE until the broker restarts: a batch is corrupt".to_owned())
         }

@@ -147,12 +147,14 @@ impl ReplicaManager {
 
     fn continue_round(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> Result<(), LogError> {
         let rule = self.era.rules.policy_change;
+        let mut abort_note = ReplicaNote::CleaningAborted;
         let step = match self.partition_mut(tp).filter(|replica| replica.hosted) {
             Some(replica)
                 if !replica.log.config().cleanup.compact && env.decide(rule, |rule| rule.aborts_round()) =>
             {
                 replica.log.abort_cleaning(env.disk)?;
                 env.mark(tp);
+                abort_note = ReplicaNote::CleaningAbortedByPolicy;
                 None
             }
             Some(replica) => replica.log.continue_cleaning(env.now, env.disk)?,
@@ -178,7 +180,7 @@ impl ReplicaManager {
                 // old files.
                 self.cleaner.current = None;
                 self.schedule_file_removal();
-                ReplicaNote::CleaningAborted
+                abort_note
             }
         };
         env.note(|| Note::Replica(tp, note));

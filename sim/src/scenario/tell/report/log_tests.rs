@@ -130,3 +130,15 @@ fn a_consumer_reads_only_the_remaining_records_of_a_rewritten_batch() {
     }
     assert_eq!(audited(&result, "tombstone(bob)").1, "kept");
 }
+
+#[test]
+fn the_story_shows_when_a_policy_change_aborts_compaction() {
+    let file = scenario("policy-changed-during-compaction");
+    let (_, text) = run_in("4.4.0", &file);
+    let (before, after) = text.split_once("ABORTS compaction").expect("the story has a line for the abort");
+    assert!(
+        before.matches("compaction REMOVES").count() > 1 && !after.contains("compaction REMOVES"),
+        "{text}"
+    );
+    assert!(!run_in("3.0.2", &file).1.contains("ABORTS compaction"));
+}
