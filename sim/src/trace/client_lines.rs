@@ -245,7 +245,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
             };
             let zoom = if new.iter().any(named) { Zoom::Story } else { Zoom::Messages };
             scene.if_recorded(zoom)?;
-            let records = scene.names.cells(*partition, new.iter().copied());
+            let records = scene.names.cells_from(*partition, new.iter().copied(), *from);
             // Because of `max.poll.records`, a poll may return only part of its last batch.
             let last = new.last().map_or(*position, |batch| batch.header.last_offset());
             let up_to_offset = if *position <= last {

@@ -195,7 +195,8 @@ fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> K
                 ("broker", broker.value(naming)),
                 ("high_watermark", high_watermark.value(naming)),
             ];
-            kept(Some(*partition), in_batches(*partition, batches, scene), fields)
+            let names = batches.iter().flat_map(|batch| scene.names.starting_at(*partition, batch, *from));
+            kept(Some(*partition), names.cloned().collect(), fields)
         }
         Delivery::Worked(portion) => {
             let fields = vec![("from", portion.from.value(naming)), ("to", portion.to.value(naming))];

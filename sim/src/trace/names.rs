@@ -146,6 +146,23 @@ impl Names {
         self.get(key).map_or(&[], |batch| &batch.records)
     }
 
+    /// Returns the printed names of a batch's records at or above the offset `from`. A broker sends whole batches, so a
+    /// fetched batch can contain records below the consumer's position, which the consumer discards.
+    pub(super) fn starting_at(
+        &self,
+        partition: TopicPartition,
+        batch: &RecordBatch,
+        from: Offset,
+    ) -> &[Arc<str>] {
+        let names = self.of(partition, batch);
+        if names.is_empty() || from <= batch.header.base_offset {
+            return names;
+        }
+        let discarded =
+            batch.records().map_while(Result::ok).take_while(|record| record.offset < from).count();
+        names.get(discarded..).unwrap_or_default()
+    }
+
     /// Returns whether a batch has a printed name, such as `m1`. Records that a scenario lists explicitly have names;
     /// records that a workload generates do not.
     pub fn is_named(&self, partition: TopicPartition, offset: Offset, crc: u32) -> bool {
@@ -155,22 +172,13 @@ impl Names {
     /// Formats a batch with its leader epoch, for printing a replica's log: `m1@0`, `r1..r9@2`, `#17@0`. The epoch is
     /// left out if the message format has none.
     pub fn cell(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
-        let epoch = match batch.epoch.0 {
-            -1 => String::new(),
-            epoch => format!("@{epoch}"),
-        };
-        self.called(partition, batch) + &epoch
+        with_epoch(self.called(partition, batch), batch)
     }
 
     /// Formats a batch without its leader epoch: by its record names (`m1`, `r1..r9`), or else by its offsets (`#17`).
     pub fn called(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
         let known = self.get((partition, batch.base_offset, batch.crc));
-        match known.map(|batch| &batch.records[..]) {
-            Some([one]) => one.to_string(),
-            Some([first, .., last]) => format!("{first}..{last}"),
-            _ if batch.base_offset == batch.last_offset => format!("#{}", batch.base_offset),
-            _ => format!("#{}..#{}", batch.base_offset, batch.last_offset),
-        }
+        label(known.map_or(&[], |batch| &batch.records), batch.base_offset, batch.last_offset)
     }
 
     /// Formats a list of batches, each with its leader epoch, as in `m1@0 m2@1`. A long list is abbreviated.
@@ -179,8 +187,21 @@ impl Names {
         partition: TopicPartition,
         batches: impl IntoIterator<Item = &'a RecordBatch>,
     ) -> String {
+        self.cells_from(partition, batches, Offset(i64::MIN))
+    }
+
+    /// Formats a list of batches like [`Names::cells`], but omits the records below the offset `from`.
+    pub(super) fn cells_from<'a>(
+        &self,
+        partition: TopicPartition,
+        batches: impl IntoIterator<Item = &'a RecordBatch>,
+        from: Offset,
+    ) -> String {
         let batches: Vec<&RecordBatch> = batches.into_iter().collect();
-        let cell = |batch: &&RecordBatch| self.cell(partition, &info(batch));
+        let cell = |batch: &&RecordBatch| {
+            let (names, batch) = (self.starting_at(partition, batch, from), info(batch));
+            with_epoch(label(names, batch.base_offset.max(from), batch.last_offset), &batch)
+        };
         match &batches[..] {
             [first, second, .., last] if batches.len() > MOST_NAMED => {
                 let (first_batch, second_batch, last_batch) = (cell(first), cell(second), cell(last));
@@ -213,6 +234,24 @@ impl Names {
                 batches.iter().zip(&acked).map(cell).collect::<Vec<_>>().join(", ")
             }
         }
+    }
+}
+
+/// Formats a range of records by their `names` (`m1`, `r1..r9`), or by their offsets (`#17`) if they have no names.
+fn label(names: &[Arc<str>], first_offset: Offset, last_offset: Offset) -> String {
+    match names {
+        [one] => one.to_string(),
+        [first, .., last] => format!("{first}..{last}"),
+        [] if first_offset == last_offset => format!("#{first_offset}"),
+        [] => format!("#{first_offset}..#{last_offset}"),
+    }
+}
+
+/// Appends a batch's leader epoch to its label, unless the message format has no leader epoch.
+fn with_epoch(label: String, batch: &BatchInfo) -> String {
+    match batch.epoch.0 {
+        -1 => label,
+        epoch => format!("{label}@{epoch}"),
     }
 }
 

@@ -142,3 +142,22 @@ fn the_story_shows_when_a_policy_change_aborts_compaction() {
     );
     assert!(!run_in("3.0.2", &file).1.contains("ABORTS compaction"));
 }
+
+#[test]
+fn a_consumer_reads_only_the_remaining_records_of_a_partly_deleted_batch() {
+    for (before, line) in [(1, "reads m2..m3@0 from"), (2, "reads m3@0 from")] {
+        let mut file = scenario("compaction");
+        file["expect_notes"] = json!([]);
+        file["cluster"]["topics"]["profiles"]["cleanup.policy"] = json!("delete");
+        file["steps"] = json!([
+            { "produce": { "to": "profiles-0", "values": ["m1", "m2", "m3"] } },
+            { "run_until": { "acked": "m3" } },
+            { "delete_records": { "of": "profiles-0", "before": before } },
+            { "run_for": "1s" },
+            { "consume": { "from": "profiles-0", "start": "earliest" } },
+            { "run_until": { "read": "m3" } }
+        ]);
+        let (_, text) = run_in("3.9.1", &file);
+        assert!(text.contains("appends m1..m3@0") && text.contains(line), "{line}\n{text}");
+    }
+}
