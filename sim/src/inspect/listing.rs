@@ -343,3 +343,35 @@ impl File {
         parts.join("; ")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use kafka::command::ProducerRecord;
+    use kafka::disk::{Disk, Extent};
+    use kafka::log::records::build_at;
+
+    #[test]
+    fn a_partly_deleted_batch_does_not_count_as_deleted_bytes() {
+        let record = ProducerRecord { key: None, value: Some(Bytes::from_static(b"m")), headers: Vec::new() };
+        let mut batch = build_at(Timestamp(1), &[record.clone(), record.clone(), record]);
+        let mut disk = SimDisk::new();
+        disk.create_directory("/t-0").unwrap();
+        let file = disk.open("/t-0/0.log", true).unwrap();
+        for base in [0, 3] {
+            batch.header.base_offset = Offset(base);
+            let bytes = [&batch.header.encode()[..], &batch.records[..]].concat();
+            disk.append(file, Extent::plain(bytes.into())).unwrap();
+        }
+        let size = batch.size();
+        for (start, deleted) in [(0, 0), (2, 0), (3, size), (5, size), (6, 2 * size)] {
+            let found = contents(&disk, "/t-0/0.log", Offset::ZERO, 2 * size, Some(Offset(start)));
+            assert_eq!(
+                (found.records, found.bytes_below_log_start),
+                (6, deleted),
+                "log start offset {start}"
+            );
+        }
+    }
+}

@@ -299,6 +299,40 @@ fn transaction_state_matches_the_log_after_a_crash_a_truncation_and_a_deletion()
     assert_eq!(seen(&follower, 9), (Offset(9), vec![], vec![]));
 }
 
+/// Builds a log of one segment with two aborted transactions, at the offsets 0 to 3, and closes it.
+fn two_aborts(disk: &mut SimDisk) {
+    let mut log = new_log("3.9.2", &config(), disk);
+    for sequence in 0..2 {
+        send(&mut log, (7, 0), sequence, disk).expect("the next batch is accepted");
+        end(&mut log, (7, 0), ABORT, disk).expect("the transaction is open");
+    }
+    log.close(Time::ZERO, disk).expect("no fault");
+}
+
+#[test]
+fn a_truncation_removes_only_the_index_entries_of_truncated_markers() {
+    let mut disk = disk();
+    two_aborts(&mut disk);
+    let mut log = open(orders(), "3.9.2", CLEAN, &mut disk);
+    assert_eq!(indexes(&disk), [(".txnindex".to_owned(), 68)]);
+    log.truncate_to(Offset(3), true, &mut disk).expect("no fault");
+    assert_eq!(seen(&log, 3), (Offset(2), vec![(7, 0, Offset(2))], vec![aborted(0, 7)]));
+    assert_eq!(indexes(&disk), [(".txnindex".to_owned(), 34)]);
+}
+
+#[test]
+fn a_truncation_does_not_restore_a_missing_index_entry() {
+    let mut disk = disk();
+    two_aborts(&mut disk);
+    // A log cleaner with the bug KAFKA-13727 keeps aborted records, but drops their entries from the index.
+    write(&mut disk, &format!("{LOG_DIRECTORY}/orders-0/00000000000000000000.txnindex"), &[]);
+    let mut log = open(orders(), "3.9.2", CLEAN, &mut disk);
+    assert_eq!(seen(&log, 4), (Offset(4), vec![], vec![]));
+    log.truncate_to(Offset(3), true, &mut disk).expect("no fault");
+    assert_eq!(seen(&log, 3), (Offset(2), vec![(7, 0, Offset(2))], vec![]));
+    assert_eq!(indexes(&disk), [(".txnindex".to_owned(), 0)]);
+}
+
 /// Returns a follower that has replicated the whole log.
 fn new_follower(leader: &PartitionLog, disk: &mut SimDisk) -> PartitionLog {
     let partition = TopicPartition::new("copy", 0);

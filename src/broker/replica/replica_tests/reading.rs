@@ -108,6 +108,34 @@ fn min_bytes_are_waited_for() {
 }
 
 #[test]
+fn min_bytes_are_waited_for_if_a_gap_leads_to_the_active_segment() {
+    let mut broker = Bench::new("2.8.2");
+    broker.topic.segment_bytes = batch("m").size();
+    broker.follow(t(0), 2, 1);
+    // The replica copies a compacted log that lacks the offsets 1, 2, 4 and 5. Each batch gets its own segment.
+    let log = &mut broker.manager.partition_mut(t(0)).unwrap().log;
+    for offset in [0, 3, 6] {
+        let copied = crate::testing::batch(Offset(offset), LeaderEpoch(1), "m".into());
+        log.append_as_follower(&copied, broker.test.now, &mut broker.test.disk).unwrap();
+    }
+    assert_eq!(log.segments().map(|segment| segment.base.0).collect::<Vec<_>>(), [0, 3, 6]);
+    broker.lead(t(0), 2, &[1]);
+    let fetch = |broker: &mut Bench, offset| {
+        let request = Bench::fetch_request(-1, Bench::asked(t(0), offset));
+        broker.send(FetchRequest { min_bytes: 10_000, ..request }.into())
+    };
+    let first_offset =
+        |broker: &mut Bench, number| Some(broker.fetched(number)?.records[0].header.base_offset);
+    let in_closed = fetch(&mut broker, 1);
+    assert_eq!(first_offset(&mut broker, in_closed), Some(Offset(3)), "a closed segment cannot grow");
+    let in_active = fetch(&mut broker, 4);
+    broker.pass(499);
+    assert_eq!(first_offset(&mut broker, in_active), None, "the active segment can grow");
+    broker.pass(1);
+    assert_eq!(first_offset(&mut broker, in_active), Some(Offset(6)));
+}
+
+#[test]
 fn epochs_are_fenced_from_2_1_on() {
     for (release, asker, told) in [
         ("2.0.1", 0, None),
