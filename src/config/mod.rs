@@ -218,7 +218,12 @@ mod tests {
             let broker =
                 broker(release, &[("log.message.timestamp.difference.max.ms", "1000")]).expect("valid");
             let own = given(&[("message.timestamp.difference.max.ms", "5000")]);
-            broker.topic_defaults.for_topic(&era(release), &own).max_timestamp_age().map(Micros::millis)
+            let era = era(release);
+            broker
+                .topic_defaults
+                .for_topic(&era, era.rules.timestamp_limit, &own)
+                .max_timestamp_age()
+                .map(Micros::millis)
         };
         assert_eq!([limit("3.5"), limit("3.6")], [Some(5000), Some(1000)]);
     }

@@ -3,11 +3,11 @@
 //!
 //! Left out: preallocation, compression levels and tiered storage.
 
-use super::default_of;
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind, Ratio};
 use crate::era::Era;
 use crate::log::compression::CompressionType;
+use crate::rules::timestamp_limit::TimestampLimit;
 use crate::time::{Micros, Timestamp};
 
 /// The name of an internal topic setting that allows segments smaller than 1 MiB. Kafka's own tests use it, because
@@ -152,19 +152,17 @@ impl TopicConfig {
     }
 
     /// Returns the configuration of a topic: these broker defaults, overridden by the topic's validated `settings`.
-    ///
-    /// From Kafka 3.6 on (KIP-937), the broker's `log.message.timestamp.difference.max.ms` is the fallback for
-    /// `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`. These two take precedence over
-    /// `message.timestamp.difference.max.ms`, so the broker's limit then overrides the topic's own.
-    pub(crate) fn for_topic(&self, era: &Era, settings: &[(String, String)]) -> TopicConfig {
+    /// `rule` decides whether the broker's limit for record timestamps overrides the topic's own.
+    pub(crate) fn for_topic(
+        &self,
+        era: &Era,
+        rule: TimestampLimit,
+        settings: &[(String, String)],
+    ) -> TopicConfig {
         let mut defaults = self.clone();
-        let difference = self.timestamp_difference_max;
-        if difference.is_some()
-            && default_of(ConfigKind::Topic, era, "message.timestamp.before.max.ms").is_some()
-        {
-            defaults.timestamp_before_max = self.timestamp_before_max.or(difference);
-            defaults.timestamp_after_max = self.timestamp_after_max.or(difference);
-        }
+        let default_limit = rule.default_limit(self.timestamp_difference_max);
+        defaults.timestamp_before_max = self.timestamp_before_max.or(default_limit);
+        defaults.timestamp_after_max = self.timestamp_after_max.or(default_limit);
         let values = Values::given(ConfigKind::Topic, era, settings);
         values.and_then(|values| overlay(&values, &defaults)).unwrap_or(defaults)
     }

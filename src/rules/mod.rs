@@ -482,6 +482,7 @@ rules! {
     marker_memory: marker_memory::MarkerMemory,
     empty_transaction: empty_transaction::EmptyTransaction,
     offset_by_time: offset_by_time::OffsetByTime,
+    timestamp_limit: timestamp_limit::TimestampLimit,
     passed_over: passed_over::PassedOver,
     lost_sequence: lost_sequence::LostSequence,
     refused_producer_id: refused_producer_id::RefusedProducerId,

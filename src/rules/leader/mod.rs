@@ -29,6 +29,7 @@ pub mod refused_follower;
 pub mod session_epochs;
 pub mod session_order;
 pub mod stale_high_watermark;
+pub mod timestamp_limit;
 pub mod unassigned_member;
 pub mod unassigned_replica;
 pub mod unheard_answer;

@@ -119,11 +119,13 @@ impl Configs {
         }
     }
 
-    fn read(&mut self, topic: Topic, image: &MetadataImage) -> &TopicConfig {
+    fn read(&mut self, topic: Topic, image: &MetadataImage, env: &mut Env<'_>) -> &TopicConfig {
         let own = image.topic_settings(topic).into_iter().flatten();
         let settings: Vec<(String, String)> =
             own.map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        let config = self.defaults.for_topic(&self.era, &settings);
+        let config = env.decide(self.era.rules.timestamp_limit, |rule| {
+            self.defaults.for_topic(&self.era, rule, &settings)
+        });
         self.known.insert(topic, config);
         &self.known[&topic]
     }
@@ -218,7 +220,7 @@ impl KRaftControl {
         }
         let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect();
         for &topic in settings.union(&changed_topics) {
-            let config = self.configs.read(topic, &self.image);
+            let config = self.configs.read(topic, &self.image, env);
             if settings.contains(&topic) {
                 data.replicas.set_topic_config(topic, config, env);
             }

@@ -198,7 +198,7 @@ impl TopicConfigs {
                 }
             }
             Some(PendingRead::Topics { topics, announced }) => {
-                return self.cache_configs(topics, announced, outcome);
+                return self.cache_configs(topics, announced, outcome, env);
             }
             None => {}
         }
@@ -219,7 +219,13 @@ impl TopicConfigs {
         self.pending_reads.insert(ticket, PendingRead::Notifications(newer.into_keys().collect()));
     }
 
-    fn cache_configs(&mut self, topics: Vec<Topic>, announced: bool, outcome: Outcome) -> Vec<TopicRead> {
+    fn cache_configs(
+        &mut self,
+        topics: Vec<Topic>,
+        announced: bool,
+        outcome: Outcome,
+        env: &mut Env<'_>,
+    ) -> Vec<TopicRead> {
         let mut read = Vec::with_capacity(topics.len());
         for (topic, result) in topics.into_iter().zip(outcome) {
             let settings: Vec<(String, String)> = match result {
@@ -230,7 +236,9 @@ impl TopicConfigs {
                 Err(ZkError::SessionExpired) => continue,
                 _ => Vec::new(),
             };
-            let config = self.defaults.for_topic(&self.era, &settings);
+            let config = env.decide(self.era.rules.timestamp_limit, |rule| {
+                self.defaults.for_topic(&self.era, rule, &settings)
+            });
             let own = settings.iter().any(|(name, _)| name == "unclean.leader.election.enable");
             let unclean_announced = announced && own && config.unclean_leader_election;
             self.known.insert(topic, config);
