@@ -266,12 +266,10 @@ impl BrokerConfig {
         if self.num_replica_fetchers == 0 {
             return Err(values.refuse("num.replica.fetchers", "at least 1 fetcher thread"));
         }
-        if self.topic_defaults.retention_ms == Some(Micros::ZERO) {
+        if let Err(valid) = self.topic_defaults.check_default_retention() {
             let names = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];
             let given = names.into_iter().find(|name| values.is_given(name)).unwrap_or(names[0]);
-            return Err(
-                values.refuse(given, "-1 (no limit) or at least 1; only a topic's `retention.ms` may be 0")
-            );
+            return Err(values.refuse(given, format!("{valid}; only a topic's `retention.ms` may be 0")));
         }
         let wait = self.replica_fetch_wait_max;
         for (name, span) in [

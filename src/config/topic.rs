@@ -167,6 +167,12 @@ impl TopicConfig {
         values.and_then(|values| overlay(&values, &defaults)).unwrap_or(defaults)
     }
 
+    /// Checks that `retention.ms` is valid as a broker's default, which unlike a topic's own value must not be 0. The
+    /// error describes the valid values.
+    pub(crate) fn check_default_retention(&self) -> Result<(), &'static str> {
+        if self.retention_ms == Some(Micros::ZERO) { Err("-1 (no limit) or at least 1") } else { Ok(()) }
+    }
+
     /// Returns whether a partition leader rejects a record's `timestamp` as too far in the future (KIP-937). `wall` is
     /// the leader's wall-clock time.
     pub fn is_too_far_ahead(&self, timestamp: Timestamp, wall: Timestamp) -> bool {

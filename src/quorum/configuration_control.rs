@@ -93,16 +93,12 @@ impl QuorumController {
             Reconfiguration::OfTopics(name) => Some((name.to_owned(), value.clone()?)),
             _ => None,
         });
-        if let Err(error) = self.config.topic_defaults.with(&self.era, &of_topics.collect::<Vec<_>>()) {
-            return refuse(KafkaError::InvalidRequest, error.to_string());
-        }
-        if changes.get("log.retention.ms").and_then(|value| value.as_deref()?.trim().parse().ok())
-            == Some(0_i64)
-        {
-            return refuse(
-                KafkaError::InvalidRequest,
-                "`log.retention.ms` must be -1 (no limit) or at least 1",
-            );
+        let defaults = match self.config.topic_defaults.with(&self.era, &of_topics.collect::<Vec<_>>()) {
+            Ok(defaults) => defaults,
+            Err(error) => return refuse(KafkaError::InvalidRequest, error.to_string()),
+        };
+        if let Err(valid) = defaults.check_default_retention() {
+            return refuse(KafkaError::InvalidRequest, format!("`log.retention.ms` must be {valid}"));
         }
         let of_producers =
             changes.iter().filter(|(name, _)| reconfiguration(name) == Reconfiguration::OfProducers);
@@ -129,5 +125,29 @@ impl QuorumController {
         }
         records.extend(forgotten);
         Ok(records)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::BrokerConfig;
+    use crate::era::Era;
+    use std::sync::Arc;
+
+    #[test]
+    fn a_dynamic_broker_retention_of_zero_is_refused() {
+        let era = Arc::new(Era::parse("4.4.0").unwrap());
+        let config = Arc::new(BrokerConfig::new(&era, BrokerId(1), &[]).unwrap());
+        let controller = QuorumController::new(BrokerId(1), &config, &era);
+        for broker in [None, Some(BrokerId(1))] {
+            let set = |value: &str| {
+                let changes = [("log.retention.ms".to_owned(), Some(value.to_owned()))].into();
+                controller.reconfigure(broker, &changes).map(|records| records.len())
+            };
+            let message = "`log.retention.ms` must be -1 (no limit) or at least 1";
+            assert_eq!(set("0"), refuse(KafkaError::InvalidRequest, message));
+            assert_eq!([set("1"), set("-1")], [Ok(1), Ok(1)]);
+        }
     }
 }
