@@ -31,6 +31,7 @@ pub mod excuse;
 pub mod from_scratch;
 pub mod ledger;
 pub mod memory;
+pub(crate) mod not_judged;
 pub mod properties;
 mod replica_change;
 mod stored_logs;

@@ -105,12 +105,14 @@ impl Checks {
                     let cleaning =
                         Cleaning { node, before: &before, clock, delete_retention, is_indexed: &is_indexed };
                     let outcome = compaction_keeps_latest::on_cleaning(&cleaning, ghost, life, &mut context);
+                    life.was_compaction_checked |= outcome.is_some();
                     outcome.unwrap_or_default().store(life);
                 }
                 Task::Isr => {
                     ghost.replicas.iter().for_each(|seen| read(seen.node, life));
                     let open_transaction = |node, producer| log_on(node)?.open_transaction(producer);
-                    compacted_replicas_agree::check(ghost, life, &open_transaction, &mut context);
+                    life.were_replicas_compared =
+                        compacted_replicas_agree::check(ghost, life, &open_transaction, &mut context);
                 }
             }
             // Compaction may remove a record because a later, uncommitted record has the same key. A truncation can

@@ -124,6 +124,10 @@ pub(in crate::checkers) struct LogLife {
     /// The records that compaction removed because of an uncommitted later record with the same key. If that later
     /// record is truncated, the key loses its value.
     pub at_risk: Vec<AtRisk>,
+    /// Whether the checker of `compaction-keeps-latest` has examined a compaction of the partition.
+    pub was_compaction_checked: bool,
+    /// Whether the latest check of `compacted-replicas-agree` has compared the leader with at least one follower.
+    pub were_replicas_compared: bool,
 }
 
 /// Returns a dummy batch that sorts before all real batches with this base offset. It is used as a bound in range

@@ -44,19 +44,30 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// Returns the first offset of a producer id's open transaction on a node, according to the broker's producer state.
 pub(in crate::checkers) type OpenTransaction<'a> = &'a dyn Fn(NodeId, i64) -> Option<Offset>;
 
-/// Compares the current leader with each of its in-sync followers.
+/// Returns why the replicas of a partition may differ without violating the property, or `None` if they must agree.
+pub(in crate::checkers) fn exception(ghost: &CommittedLog) -> Option<&'static str> {
+    if !ghost.lost.is_empty() {
+        Some("committed records were lost")
+    } else if ghost.unclean.is_some() {
+        Some("there was an unclean leader election")
+    } else {
+        (!ghost.damaged.is_empty()).then_some("a replica's disk was damaged")
+    }
+}
+
+/// Compares the current leader with each of its in-sync followers. Returns whether any follower was compared.
 pub(in crate::checkers) fn check(
     ghost: &CommittedLog,
     life: &LogLife,
     open_transaction: OpenTransaction<'_>,
     context: &mut Context<'_>,
-) {
-    let is_excused = !ghost.lost.is_empty() || ghost.unclean.is_some() || !ghost.damaged.is_empty();
+) -> bool {
+    let is_excused = exception(ghost).is_some();
     let Some(leader) = ghost.current_leader().filter(|_| !is_excused).map(|index| &ghost.replicas[index])
     else {
-        return;
+        return false;
     };
-    let end = leader.high_watermark;
+    let (end, mut has_compared) = (leader.high_watermark, false);
     let is_in_sync = |seen: &&Seen| {
         seen.alive
             && (seen.role, seen.leader_epoch) == (Role::Follower(leader.broker), leader.leader_epoch)
@@ -78,7 +89,9 @@ pub(in crate::checkers) fn check(
         if !differ {
             pair.compare_values(&one, &other, context);
         }
+        has_compared = true;
     }
+    has_compared
 }
 
 /// One replica of a compacted partition, with the batches below the high watermark that it has on disk.

@@ -38,6 +38,7 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     let mut verdict: Vec<String> = missed.map(|damage| format!("damage: {damage}")).collect();
     verdict.push(format!("clients: {}", result.figures.in_words()));
     verdict.extend(noticed_by_clients(result));
+    verdict.extend(removed::not_judged_lines(&result.world.checks.not_judged(&result.world.nodes)));
     let mut judged = format!("verdict: {}", judged(result));
     let mut reasons = result
         .not_reached
@@ -437,6 +438,10 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "only_elsewhere": result.only_elsewhere.iter().map(in_json).collect::<Vec<_>>(),
     });
     removed::add_json(&result.audit, &mut object);
+    let not_judged = result.world.checks.not_judged(&result.world.nodes).into_iter();
+    object["not_judged"] = not_judged
+        .map(|one| json!({ "property": one.property, "partition": one.partition.to_string(), "reason": one.reason }))
+        .collect();
     if let Some(metrics) = crate::metrics::report::json(&result.world) {
         object["metrics"] = metrics;
     }

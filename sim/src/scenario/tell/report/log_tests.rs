@@ -161,3 +161,55 @@ fn a_consumer_reads_only_the_remaining_records_of_a_partly_deleted_batch() {
         assert!(text.contains("appends m1..m3@0") && text.contains(line), "{line}\n{text}");
     }
 }
+
+/// Runs a scenario, and returns the lines of its summary that list the properties that were not checked.
+fn not_judged(release: &str, scenario: &Value) -> Vec<String> {
+    let world = run_in(release, scenario).0.world;
+    super::removed::not_judged_lines(&world.checks.not_judged(&world.nodes))
+}
+
+#[test]
+fn properties_are_not_judged_if_no_record_is_removed() {
+    let mut file = scenario("compaction");
+    file["expect_notes"] = json!([]);
+    file["steps"] =
+        json!([{ "produce": { "to": "profiles-0", "key": "ann", "value": "m1" } }, { "run_for": "1s" }]);
+    let line = "not judged: compacted-replicas-agree and compaction-keeps-latest in profiles-0 (compaction removed no \
+                records)";
+    assert_eq!(not_judged("3.9.1", &file), [line]);
+    assert!(run_in("3.9.1", &file).1.contains("not judged: compacted-replicas-agree"));
+    file["cluster"]["topics"]["profiles"]["cleanup.policy"] = json!("delete");
+    assert_eq!(not_judged("3.9.1", &file), [""; 0], "the topic has Kafka's default retention");
+    file["cluster"]["topics"]["profiles"]["retention.ms"] = json!(5000);
+    assert_eq!(
+        not_judged("3.9.1", &file),
+        ["not judged: retention-allows in profiles-0 (retention deleted no records)"]
+    );
+    steps(&mut file).push(json!({ "run_for": "40s" }));
+    assert_eq!(not_judged("3.9.1", &file), [""; 0], "retention has deleted m1");
+}
+
+#[test]
+fn compacted_replicas_are_not_judged_without_a_follower_or_after_a_loss() {
+    let mut file = scenario("compaction");
+    file["steps"] = json!([
+        { "produce": { "to": "profiles-0", "key": "ann", "values": ["m1", "m2", "m3", "m4", "m5", "m6"], "every": "100ms" } },
+        { "run_for": "20s" }
+    ]);
+    let line = |reason| format!("not judged: compacted-replicas-agree in profiles-0 ({reason})");
+    assert_eq!(not_judged("3.9.1", &file), [line("no in-sync follower could be compared with the leader")]);
+    file["cluster"]["brokers"] = json!(2);
+    file["cluster"]["topics"]["profiles"]["assignment"] = json!([[0, 1]]);
+    assert_eq!(not_judged("3.9.1", &file), [""; 0]);
+    file["cluster"]["topics"]["profiles"]["unclean.leader.election.enable"] = json!(true);
+    steps(&mut file).extend([
+        json!({ "shutdown": "broker-1" }),
+        json!({ "run_for": "20s" }),
+        json!({ "produce": { "to": "profiles-0", "key": "bob", "value": "m7" } }),
+        json!({ "run_until": { "acked": "m7" } }),
+        json!({ "kill": "broker-0" }),
+        json!({ "restart": "broker-1" }),
+        json!({ "run_for": "40s" }),
+    ]);
+    assert_eq!(not_judged("3.9.1", &file), [line("committed records were lost")]);
+}

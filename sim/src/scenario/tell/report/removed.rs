@@ -2,6 +2,7 @@
 
 use super::MOST_NAMED;
 use crate::checkers::audit::{Audit, DeletedUnread, RemovalCause};
+use crate::checkers::not_judged::NotJudged;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,6 +57,27 @@ fn deleted_unread(consumer: &str, partitions: &[&DeletedUnread]) -> String {
              auto.offset.reset=latest SKIPPED {skipped} more that still existed"
         ),
     }
+}
+
+/// Returns the lines of a run's summary that list the properties of retention and compaction that were not checked.
+/// Properties share a line if they were not checked in the same partitions for the same reason.
+pub(super) fn not_judged_lines(all: &[NotJudged]) -> Vec<String> {
+    let mut partitions: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
+    for one in all {
+        partitions.entry((one.reason, one.property)).or_default().push(one.partition.to_string());
+    }
+    let mut properties: BTreeMap<(&str, Vec<String>), Vec<&str>> = BTreeMap::new();
+    for ((reason, property), partitions) in partitions {
+        properties.entry((reason, partitions)).or_default().push(property);
+    }
+    let line = |((reason, partitions), properties): ((&str, Vec<String>), Vec<&str>)| {
+        let mut named = partitions[..partitions.len().min(MOST_NAMED)].join(", ");
+        if partitions.len() > MOST_NAMED {
+            named += &format!(" and {} more", partitions.len() - MOST_NAMED);
+        }
+        format!("not judged: {} in {named} ({reason})", properties.join(" and "))
+    };
+    properties.into_iter().map(line).collect()
 }
 
 /// Adds the records that retention or compaction removed to a run's JSON result. Also adds the records and tombstones
