@@ -1,5 +1,5 @@
-//! The measurements behind quotas: the sampled rate that client quotas and replication throttles share, and the throttle
-//! times of clients.
+//! The measurements behind quotas: the sampled rate that client quotas and replication throttles share, and the
+//! throttle times of clients.
 
 mod double;
 mod rate;

@@ -14,7 +14,7 @@ rule! {
 }
 
 impl QuotaFetchSize {
-    /// Returns the size limit of a fetch that asks for `requested` bytes, if the quota allows `in_window` bytes at once.
+    /// Returns the size limit of a fetch for `requested` bytes, if the quota allows `in_window` bytes at once.
     pub fn max_bytes(self, requested: u32, in_window: u64) -> u32 {
         match self {
             QuotaFetchSize::Unlimited => requested,
