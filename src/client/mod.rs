@@ -14,7 +14,7 @@
 //! 7. [`awaited`]: what a client is waiting for, which the simulator prints to explain a lack of progress.
 //! 8. `idle_topics`: when a producer forgets a topic (`ProducerMetadata`).
 //!
-//! Left out: throttling. The ApiVersions request: a client learns a broker's release when it connects, or when a paused
+//! Left out: the ApiVersions request: a client learns a broker's release when it connects, or when a paused
 //! broker resumes. DNS. Separate bootstrap connections for consumers and transactional producers.
 
 pub mod awaited;

@@ -230,6 +230,10 @@ fn every_config_field_has_kafkas_default() {
             "log.cleaner.min.cleanable.ratio" => broker.topic_defaults.min_cleanable_ratio.written(),
             "log.cleaner.enable" => broker.cleaner.enabled.written(),
             "log.cleaner.threads" => broker.cleaner.threads.written(),
+            "quota.window.num" => broker.quotas.samples.written(),
+            "quota.window.size.seconds" => (broker.quotas.sample.millis() / 1000).to_string(),
+            "quota.producer.default" => broker.quotas.producer_default.unwrap_or(0).to_string(),
+            "quota.consumer.default" => broker.quotas.consumer_default.unwrap_or(0).to_string(),
             "log.cleaner.backoff.ms" => broker.cleaner.backoff.written(),
             "log.cleaner.dedupe.buffer.size" => broker.cleaner.dedupe_buffer_size.written(),
             "log.cleaner.io.buffer.load.factor" => broker.cleaner.load_factor.written(),
@@ -305,6 +309,7 @@ fn every_config_field_has_kafkas_default() {
         let producer = ProducerConfig::new(&era, &[]).expect("defaults");
         let checked = fields! { ConfigKind::Producer, version;
             "acks" => producer.acks.written(),
+            "client.id" => producer.client_id.written(),
             "retries" => producer.retries.written(),
             "retry.backoff.ms" => producer.retry_backoff.written(),
             "retry.backoff.max.ms" => producer.retry_backoff_max.written(),

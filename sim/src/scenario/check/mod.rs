@@ -2,6 +2,7 @@
 //! overrides of release-dependent behaviour, sizes, and whether each step can have an effect. [`validate`] runs them in
 //! order.
 
+mod client_quotas;
 pub(in crate::scenario) mod effects;
 pub mod eras;
 pub mod given;

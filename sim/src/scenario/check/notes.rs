@@ -42,6 +42,7 @@ impl ValidScenario {
     pub fn notes(&self) -> Vec<String> {
         let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
         let mut notes = self.unused_settings();
+        notes.extend(self.unused_quota_settings());
         for name in READ_FROM_THE_CLUSTER {
             notes.extend(self.broker_with(name).map(|broker| {
                 format!(

@@ -3,10 +3,8 @@
 use super::effects::first_idle_step;
 use crate::scenario::eras::has_quorum;
 use crate::scenario::run::ONLY_A_WARNING;
-use crate::scenario::text::format::{each_step, migration_note};
+use crate::scenario::text::format::migration_note;
 use crate::scenario::validate::ValidScenario;
-use crate::scenario::verbs::AddedStep;
-use kafka::broker::ClientQuota;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
 
@@ -35,22 +33,6 @@ impl ValidScenario {
         let (path, mut problem) = first_idle_step(self.scenario(), &self.names, &self.eras)?;
         problem.help = vec![ONLY_A_WARNING.to_owned()];
         Some(format!("warning: {}", self.place((path, problem))))
-    }
-
-    fn unmeasured_request_quota(&self) -> Option<String> {
-        let (mut has_quota, mut has_machines) = (false, false);
-        each_step(&mut self.scenario().steps.clone(), &mut |step| {
-            has_quota |=
-                matches!(step.added(), Some(AddedStep::SetQuota(set)) if set.sets(ClientQuota::Request));
-            has_machines |= step.verb() == "machines";
-        });
-        (has_quota && !has_machines).then(|| {
-            format!(
-                "warning: {file}: the quota request_percentage has no effect: requests take no thread time unless \
-                 the scenario has a `machines` step",
-                file = self.parsed.source.name
-            )
-        })
     }
 
     fn ignored_rule(&self) -> Option<String> {
