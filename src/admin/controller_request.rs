@@ -10,6 +10,7 @@
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
 use crate::command::{Command, OperatorError, refuse};
+use crate::config::ThrottleSide;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId};
@@ -229,11 +230,13 @@ fn can_carry(version: i16, request: &Request) -> bool {
 
 /// Whether an admin command is sent to brokers even in a cluster with ZooKeeper.
 pub(super) fn is_for_brokers(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::ElectUncleanLeaders(_)
-            | Command::CancelReassignments(_)
-            | Command::ListReassignments
-            | Command::AlterBrokerConfig { .. }
-    )
+    match command {
+        Command::ElectUncleanLeaders(_) | Command::CancelReassignments(_) | Command::ListReassignments => {
+            true
+        }
+        Command::AlterBrokerConfig { settings, .. } => {
+            !settings.keys().all(|name| ThrottleSide::is_rate_setting(name))
+        }
+        _ => false,
+    }
 }

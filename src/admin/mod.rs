@@ -172,6 +172,9 @@ impl Tool {
             Command::AlterTopicConfig { topic, settings } => {
                 Tool::AlterTopicConfig(AlterTopicConfig::new(topic, settings))
             }
+            Command::AlterBrokerConfig { broker, settings } => {
+                Tool::AlterTopicConfig(AlterTopicConfig::of_broker(broker.map(|(id, _)| id), settings))
+            }
             Command::ElectPreferredLeaders(partitions) => {
                 Tool::ElectPreferredLeaders(ElectPreferredLeaders::new(partitions))
             }

@@ -4,8 +4,10 @@
 //! 2. Read the topics. All partitions must exist, and from 0.11 on all brokers must be registered.
 //! 3. Create `/admin/reassign_partitions`. If it exists, a reassignment is in progress and the command fails.
 //!
-//! Left out: throttles, log directories, and cancelling or extending a running reassignment (KIP-455, which goes
-//! through a broker).
+//! Throttles are set by separate commands that change settings.
+//!
+//! Left out: log directories, and cancelling or extending a running reassignment (KIP-455, which goes through a
+//! broker).
 
 use super::tool::{
     Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,

@@ -1,4 +1,5 @@
-//! Changes a topic's settings or a client's quotas in ZooKeeper (`kafka-configs.sh --alter`: `ConfigCommand`).
+//! Changes a topic's settings, a client's quotas or a broker's throttle rates in ZooKeeper (`kafka-configs.sh --alter`:
+//! `ConfigCommand`).
 //!
 //! 1. Read the current settings. A setting that is to be removed must be present.
 //! 2. For a topic, validate its name and check that it exists. Validate the resulting settings.
@@ -10,9 +11,11 @@ use super::tool::{
 use super::topic_name;
 use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
+use crate::common::znode::broker_entity;
+use crate::config::validate_throttle_rates;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
-use crate::ids::Topic;
+use crate::ids::{BrokerId, Topic};
 use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
@@ -20,12 +23,12 @@ use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData, topic_path};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A change of the settings of a topic or a client.
+/// A change of the settings of a topic, a client or a broker.
 #[derive(Clone, Debug)]
 pub(super) struct AlterTopicConfig {
     /// The entity's path below `/config`, such as `topics/orders`.
     entity: Arc<str>,
-    /// The topic whose settings change, or `None` for a client.
+    /// The topic whose settings change, or `None` for a client or a broker.
     topic: Option<Topic>,
     changes: BTreeMap<String, Option<String>>,
     /// The entity's complete settings after the change.
@@ -50,6 +53,14 @@ impl AlterTopicConfig {
 
     pub fn of_client(request: AlterClientQuotasRequest) -> AlterTopicConfig {
         let (entity, changes) = (ClientQuota::entity(request.client_id.as_deref()), request.settings);
+        AlterTopicConfig { entity, topic: None, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+    }
+
+    pub fn of_broker(
+        broker: Option<BrokerId>,
+        changes: BTreeMap<String, Option<String>>,
+    ) -> AlterTopicConfig {
+        let entity = broker_entity(broker).into();
         AlterTopicConfig { entity, topic: None, changes, settings: BTreeMap::new(), stage: Stage::Begin }
     }
 
@@ -81,6 +92,11 @@ impl AlterTopicConfig {
                     _ => BTreeMap::new(),
                 };
                 self.change()?;
+                if self.entity.starts_with("brokers/") {
+                    validate_throttle_rates(era, &self.changes)
+                        .or_else(|error| refuse(KafkaError::InvalidConfig, error.to_string()))?;
+                    return Ok(self.write());
+                }
                 let Some(topic) = self.topic else {
                     for (name, value) in &self.settings {
                         ClientQuota::validate(name, Some(value))

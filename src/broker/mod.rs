@@ -250,6 +250,12 @@ impl Broker {
         self.data.replicas.last_fetch(partition, follower)
     }
 
+    /// Returns whether a replication throttle of this broker is slowing down a follower of a partition at the time
+    /// `now`. The follower may be this broker.
+    pub fn is_throttling(&self, partition: TopicPartition, follower: BrokerId, now: Time) -> bool {
+        self.data.replicas.is_throttling(partition, follower, now)
+    }
+
     /// Returns the broker's current response to a Metadata request of this version.
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         self.data.metadata(request, version)

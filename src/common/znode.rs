@@ -168,6 +168,16 @@ pub fn topic_config_path(topic: Topic) -> Path {
     format!("{TOPIC_CONFIGS}/{topic}").into()
 }
 
+/// Returns the config entity of one broker, such as `brokers/1`. `None` stands for the cluster-wide default.
+pub(crate) fn broker_entity(broker: Option<BrokerId>) -> String {
+    broker.map_or("brokers/<default>".to_owned(), |broker| format!("brokers/{broker}"))
+}
+
+/// Returns the ZooKeeper path of the dynamic settings of one broker, or of the cluster-wide default for `None`.
+pub fn broker_config_path(broker: Option<BrokerId>) -> Path {
+    format!("/config/{}", broker_entity(broker)).into()
+}
+
 /// Returns the last element of a znode path.
 pub fn name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)

@@ -8,7 +8,7 @@
 //! the change was in a patch release: `4.2.2: 'x'; 4.3.2-: 'x'`.
 //!
 //! Settings whose names start with `trial.` exist only in the simulator. [`Definition::find`] finds them, but
-//! [`Definition::all`] does not list them.
+//! [`Definition::all`] does not list them. The same holds for settings that Kafka defines only as dynamic settings.
 //!
 //! Left out: importance, documentation, and validators that exist only as code or that list protocol versions.
 
@@ -24,6 +24,12 @@ pub(super) const TRIAL_SETTINGS: [(ConfigKind, &str); 2] = [
     // `trial.first.sequence` lets a producer start at a sequence number other than 0. It is available only from Kafka
     // 2.5 on, because older partition leaders require a producer's first batch to have sequence number 0.
     (ConfigKind::Producer, "trial.first.sequence\tINT\t2.5-: 0\t[0,...,2147483647]"),
+];
+
+/// Settings that Kafka defines only as dynamic settings (`DynamicConfig`), in the format of the `.tsv` files.
+const DYNAMIC_SETTINGS: [(ConfigKind, &str); 2] = [
+    (ConfigKind::Broker, "follower.replication.throttled.rate\tLONG\t0.10.2-: 9223372036854775807\t[0,...]"),
+    (ConfigKind::Broker, "leader.replication.throttled.rate\tLONG\t0.10.2-: 9223372036854775807\t[0,...]"),
 ];
 
 /// The definition of one setting, for every release since 0.10.2.
@@ -233,12 +239,13 @@ impl Definition {
         let wanted = checksum(name);
         let from = all.partition_point(|(known, _)| *known < wanted);
         let alike = all[from..].iter().take_while(|(known, _)| *known == wanted);
-        alike.map(|(_, one)| *one).find(|one| one.name == name).or_else(|| Self::of_trial(kind, name))
+        alike.map(|(_, one)| *one).find(|one| one.name == name).or_else(|| Self::unlisted(kind, name))
     }
 
-    fn of_trial(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        static READ: OnceLock<[(ConfigKind, Definition); TRIAL_SETTINGS.len()]> = OnceLock::new();
-        let all = READ.get_or_init(|| TRIAL_SETTINGS.map(|(kind, line)| (kind, Self::parse(line))));
+    fn unlisted(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
+        static READ: OnceLock<Vec<(ConfigKind, Definition)>> = OnceLock::new();
+        let lines = TRIAL_SETTINGS.into_iter().chain(DYNAMIC_SETTINGS);
+        let all = READ.get_or_init(|| lines.map(|(kind, line)| (kind, Self::parse(line))).collect());
         all.iter().find(|(of, one)| *of == kind && one.name == name).map(|(_, one)| one)
     }
 

@@ -5,7 +5,7 @@
 
 use super::prefixed::LISTENER_PREFIX;
 use super::values::Values;
-use super::{ConfigError, ConfigKind, TransactionConfig};
+use super::{ConfigError, ConfigKind, ThrottleSide, TransactionConfig};
 use crate::era::Era;
 
 const VERIFICATION: &str = "transaction.partition.verification.enable";
@@ -93,6 +93,8 @@ pub enum Reconfiguration {
     NotHere,
     /// Kafka rejects the change: the setting requires a broker restart.
     Refused,
+    /// The changed broker setting is the rate of a replication throttle. The new rate takes effect without a restart.
+    OfReplication,
 }
 
 /// Returns the effect of changing the named setting on a running broker.
@@ -100,6 +102,7 @@ pub fn reconfiguration(name: &str) -> Reconfiguration {
     match TOPIC_DEFAULTS.iter().find(|(of_broker, _)| *of_broker == name) {
         Some((_, of_topic)) => Reconfiguration::OfTopics(of_topic),
         None if [VERIFICATION, PRODUCER_EXPIRATION].contains(&name) => Reconfiguration::OfProducers,
+        None if ThrottleSide::is_rate_setting(name) => Reconfiguration::OfReplication,
         None if UNMODELLED.contains(&name) => Reconfiguration::NotHere,
         None if UNMODELLED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => Reconfiguration::NotHere,
         None => Reconfiguration::Refused,

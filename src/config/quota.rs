@@ -26,6 +26,10 @@ impl QuotaWindow {
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct QuotaConfig {
+    /// The broker setting `replication.quota.window.num`.
+    pub replication_samples: u32,
+    /// The broker setting `replication.quota.window.size.seconds`.
+    pub replication_sample: Micros,
     /// The broker setting `quota.window.num`.
     pub samples: u32,
     /// The broker setting `quota.window.size.seconds`.
@@ -38,6 +42,8 @@ pub struct QuotaConfig {
 
 settings! {
     QUOTA_SETTINGS, fn read(values) -> QuotaConfig {
+        replication_samples: number("replication.quota.window.num") else 11,
+        replication_sample: span("replication.quota.window.size.seconds") else Micros::from_millis(1000),
         samples: number("quota.window.num") else 11,
         sample: span("quota.window.size.seconds") else Micros::from_millis(1000),
         producer_default: limit("quota.producer.default") else None,
@@ -56,6 +62,11 @@ impl QuotaConfig {
     pub(crate) fn client_defaults(&self) -> Limits {
         let limit = |default: Option<u64>| default.filter(|limit| *limit < i64::MAX as u64);
         Limits::of_bytes(limit(self.producer_default), limit(self.consumer_default))
+    }
+
+    /// Returns the samples over which replication throttles are measured.
+    pub fn replication_window(&self) -> QuotaWindow {
+        QuotaWindow::new(self.replication_samples, self.replication_sample)
     }
 
     /// Returns the samples over which client quotas are measured.

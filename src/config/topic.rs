@@ -4,7 +4,7 @@
 //! Left out: preallocation, compression levels and tiered storage.
 
 use super::values::{Values, settings};
-use super::{ConfigError, ConfigKind, Ratio};
+use super::{ConfigError, ConfigKind, Ratio, ThrottleSide, ThrottledReplicas};
 use crate::era::Era;
 use crate::log::compression::CompressionType;
 use crate::rules::timestamp_limit::TimestampLimit;
@@ -74,6 +74,10 @@ pub struct TopicConfig {
     pub max_compaction_lag: Option<Micros>,
     /// The topic setting `min.cleanable.dirty.ratio`.
     pub min_cleanable_ratio: Ratio,
+    /// The topic setting `leader.replication.throttled.replicas`.
+    pub leader_throttled: ThrottledReplicas,
+    /// The topic setting `follower.replication.throttled.replicas`.
+    pub follower_throttled: ThrottledReplicas,
 }
 
 settings! {
@@ -102,6 +106,8 @@ settings! {
         min_compaction_lag: span("min.compaction.lag.ms") else base.min_compaction_lag,
         max_compaction_lag: span_or_never("max.compaction.lag.ms") else base.max_compaction_lag,
         min_cleanable_ratio: ratio("min.cleanable.dirty.ratio") else base.min_cleanable_ratio,
+        leader_throttled: replicas("leader.replication.throttled.replicas") else base.leader_throttled.clone(),
+        follower_throttled: replicas("follower.replication.throttled.replicas") else base.follower_throttled.clone(),
         ..
     }
 }
@@ -132,6 +138,8 @@ settings! {
         max_compaction_lag: span_or_never("log.cleaner.max.compaction.lag.ms") else None,
         min_cleanable_ratio: ratio("log.cleaner.min.cleanable.ratio") else Ratio::percent(50),
         ..
+        leader_throttled: ThrottledReplicas::None,
+        follower_throttled: ThrottledReplicas::None,
     }
 }
 
@@ -192,6 +200,14 @@ impl TopicConfig {
     pub fn is_too_old(&self, timestamp: Timestamp, wall: Timestamp) -> bool {
         let exceeds = |limit: Micros| timestamp.0.abs_diff(wall.0) > limit.millis();
         timestamp < wall && timestamp != Timestamp::NONE && self.max_timestamp_age().is_some_and(exceeds)
+    }
+
+    /// Returns the topic's replicas to which the leader throttle or the follower throttle applies.
+    pub fn throttled_replicas(&self, side: ThrottleSide) -> &ThrottledReplicas {
+        match side {
+            ThrottleSide::Leader => &self.leader_throttled,
+            ThrottleSide::Follower => &self.follower_throttled,
+        }
     }
 
     /// Returns the time after which a segment is rolled. In a compacted topic, `max.compaction.lag.ms` limits

@@ -8,7 +8,7 @@
 use super::definition::{DefaultValue, Definition};
 use super::near::nearest;
 use super::topic::{CleanupPolicy, SMALL_SEGMENTS};
-use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, Ratio, is_passed_on};
+use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, Ratio, ThrottledReplicas, is_passed_on};
 use crate::common::Assignor;
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
@@ -251,6 +251,12 @@ impl<'a> Values<'a> {
 
     pub(super) fn ratio(&self, names: &[&str]) -> Result<Option<Ratio>, ConfigError> {
         self.read(names, "a number between 0 and 1", |_, text| Ratio::parse(text))
+    }
+
+    /// Reads a list of throttled replicas.
+    pub(super) fn replicas(&self, names: &[&str]) -> Result<Option<ThrottledReplicas>, ConfigError> {
+        let expected = "`*`, or a list of `partition:broker` pairs such as `0:1,0:2`";
+        self.read(names, expected, |_, text| ThrottledReplicas::parse(text))
     }
 
     pub(super) fn offset_reset(&self, names: &[&str]) -> Result<Option<OffsetReset>, ConfigError> {

@@ -312,7 +312,18 @@ impl FetchResponse {
 
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        let records = |fetched: &FetchedPartition| fetched.records.iter().map(RecordBatch::size).sum::<u64>();
-        24 + self.cut_off + self.partitions.iter().map(|fetched| 48 + records(fetched)).sum::<u64>()
+        24 + self.cut_off + self.partitions.iter().map(FetchedPartition::wire_size).sum::<u64>()
+    }
+}
+
+impl FetchedPartition {
+    /// Returns the size of the partition's record batches, in bytes.
+    pub(crate) fn record_bytes(&self) -> u64 {
+        self.records.iter().map(RecordBatch::size).sum()
+    }
+
+    /// Returns the approximate size of the partition's part of a response, in bytes.
+    pub(crate) fn wire_size(&self) -> u64 {
+        48 + self.record_bytes()
     }
 }

@@ -382,6 +382,27 @@ notes! {
         /// Copying a batch to the replica's future log failed, so the replica's move to another log directory cannot
         /// continue.
         MoveStuck,
+        /// The leader began to hold back records, because `leader.replication.throttled.rate` is exceeded.
+        LeaderThrottled {
+            /// The follower that gets no records, or `None` for consumers.
+            follower: Option<BrokerId>,
+            /// The throttle's rate, in bytes per second.
+            rate: u64,
+        },
+        /// The leader began to delay the fetches of an in-sync follower until they expire, because
+        /// `leader.replication.throttled.rate` is exceeded.
+        InSyncFetchDelayed {
+            /// The follower whose fetches are delayed.
+            follower: BrokerId,
+            /// The throttle's rate, in bytes per second.
+            rate: u64,
+        },
+        /// The follower began to omit the partition from its fetches, because `follower.replication.throttled.rate` is
+        /// exceeded.
+        FollowerThrottled {
+            /// The throttle's rate, in bytes per second.
+            rate: u64,
+        },
     }
 }
 

@@ -7,7 +7,7 @@ use super::topic_control::{Outcome, decide};
 use super::{ControllerResult, QuorumController};
 use crate::command::refuse;
 use crate::common::client_quota::ClientQuota;
-use crate::config::{Reconfiguration, reconfiguration};
+use crate::config::{Reconfiguration, reconfiguration, validate_throttle_rates};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
@@ -105,6 +105,9 @@ impl QuorumController {
         let of_producers: Vec<_> =
             of_producers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
         if let Err(error) = self.config.transactions.reconfigured(&self.era, &of_producers) {
+            return refuse(KafkaError::InvalidRequest, error.to_string());
+        }
+        if let Err(error) = validate_throttle_rates(&self.era, changes) {
             return refuse(KafkaError::InvalidRequest, error.to_string());
         }
         if let Some(value) = changes.get(MIN_ISR).filter(|_| self.state.is_elr_enabled()) {

@@ -324,6 +324,8 @@ rules! {
     leaderless_checkpoint: leaderless_checkpoint::LeaderlessCheckpoint,
     log_directory_failure: log_directory_failure::LogDirectoryFailure,
     stale_high_watermark: stale_high_watermark::StaleHighWatermark,
+    leader_throttle: leader_throttle::LeaderThrottle,
+    default_throttle: default_throttle::DefaultThrottle,
     raising_fetch: raising_fetch::RaisingFetch,
     session_epochs: session_epochs::SessionEpochs,
     session_order: session_order::SessionOrder,

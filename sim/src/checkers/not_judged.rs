@@ -3,15 +3,17 @@
 //!
 //! Only the partitions of non-internal topics are listed, and only if the topic is compacted or has other retention
 //! limits than Kafka's default.
+//!
+//! `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
 
 use super::history::CommittedLog;
 use super::log_life::LogLife;
-use super::{Checks, compacted_replicas_agree, compaction_keeps_latest, retention_allows};
+use super::{Checks, compacted_replicas_agree, compaction_keeps_latest, isr_refills, retention_allows};
 use crate::world::nodes::Nodes;
 use kafka::config::TopicConfig;
 use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
-use kafka::time::Micros;
+use kafka::time::{Micros, Time};
 
 /// Kafka's default for `retention.ms`, which is 7 days in every release.
 const DEFAULT_RETENTION: Micros = Micros::from_millis(7 * 24 * 3_600_000);
@@ -29,8 +31,8 @@ pub(crate) struct NotJudged {
 }
 
 impl Checks {
-    /// Returns the properties of retention and compaction that a finished run did not check, by partition.
-    pub(crate) fn not_judged(&self, nodes: &Nodes) -> Vec<NotJudged> {
+    /// Returns the properties that a run which ended at the time `now` did not check, by partition.
+    pub(crate) fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
         let (mut all, untouched) = (Vec::new(), LogLife::default());
         for ghost in self.history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name())) {
             let partition = ghost.partition;
@@ -46,6 +48,7 @@ impl Checks {
                     reason,
                 }));
             };
+            add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));
             if configs.iter().any(|config| has_own_retention(config)) {
                 add(
                     retention_allows::INFO.name,
@@ -59,6 +62,19 @@ impl Checks {
         }
         all
     }
+}
+
+/// Returns why `isr-refills` was not checked for a replica of a partition, if a replication throttle is the reason.
+fn why_isr_is_throttled(partition: TopicPartition, nodes: &Nodes, now: Time) -> Option<&'static str> {
+    let metadata = nodes.control_plane();
+    let (state, _) = metadata.partition_state(partition)?;
+    let mut outside = metadata.assignment(partition).iter().filter(|broker| !state.isr.contains(broker));
+    outside.any(|broker| nodes.is_throttled(partition, *broker, now)).then(|| {
+        match metadata.adding(partition) {
+            Some(_) => "the reassignment has NOT FINISHED: a throttle holds back a replica",
+            None => "a throttle keeps a replica out of the ISR",
+        }
+    })
 }
 
 /// Returns whether a topic has a retention limit other than Kafka's default.

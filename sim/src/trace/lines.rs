@@ -398,6 +398,11 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                 ),
             )
         }
+        ReplicaNote::LeaderThrottled { .. }
+        | ReplicaNote::InSyncFetchDelayed { .. }
+        | ReplicaNote::FollowerThrottled { .. } => {
+            plain(Zoom::Story, format!("{prefix}{}", super::throttle_lines::text(note, scene)?))
+        }
         _ => super::log_lines::line(partition, note, scene)?,
     };
     Some(wording)

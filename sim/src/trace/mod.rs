@@ -33,6 +33,7 @@ pub mod story;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod throttle_lines;
 mod timer_lines;
 mod transaction_lines;
 mod unowned;

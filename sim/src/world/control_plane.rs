@@ -32,6 +32,11 @@ pub trait ControlPlane {
     fn eligible(&self, _: TopicPartition) -> &[BrokerId] {
         &[]
     }
+    /// Returns the replicas that a reassignment is adding to a partition, or `None` if the partition is not being
+    /// reassigned.
+    fn adding(&self, _: TopicPartition) -> Option<Vec<BrokerId>> {
+        None
+    }
     /// Returns whether any partition is being reassigned.
     fn is_moving(&self) -> bool;
     /// Returns a number that increases with every change to any partition's leader, ISR or assignment.
@@ -71,6 +76,20 @@ impl ControlPlane for ZooKeeper {
     }
     fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId> {
         ZooKeeper::leaving(self, partition)
+    }
+    fn adding(&self, partition: TopicPartition) -> Option<Vec<BrokerId>> {
+        if let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic))
+            && let Some(held) = topic.get(&partition.partition)
+            && !(held.adding.is_empty() && held.removing.is_empty())
+        {
+            return Some(held.adding.clone());
+        }
+        // Up to Kafka 2.3, ZooKeeper does not store which replicas are new. They are the targets outside the ISR.
+        let (ZnodeData::ReassignPartitions(targets), _) = self.get(znode::REASSIGN_PARTITIONS)? else {
+            return None;
+        };
+        let (state, _) = ZooKeeper::partition_state(self, partition)?;
+        Some(targets.get(&partition)?.iter().copied().filter(|broker| !state.isr.contains(broker)).collect())
     }
     fn is_moving(&self) -> bool {
         self.get(znode::REASSIGN_PARTITIONS).is_some()
@@ -275,6 +294,10 @@ impl ControlPlane for Agreed {
     }
     fn eligible(&self, partition: TopicPartition) -> &[BrokerId] {
         self.partitions.get(&partition).map_or(&[], |known| &known.elr)
+    }
+    fn adding(&self, partition: TopicPartition) -> Option<Vec<BrokerId>> {
+        let known = self.partitions.get(&partition)?;
+        (!known.adding.is_empty() || !known.removing.is_empty()).then(|| known.adding.clone())
     }
     fn is_moving(&self) -> bool {
         self.partitions.values().any(|known| !known.adding.is_empty() || !known.removing.is_empty())

@@ -234,6 +234,11 @@ impl Nodes {
         }
     }
 
+    /// Returns whether a replication throttle is slowing down a follower of a partition at the time `now`.
+    pub(crate) fn is_throttled(&self, partition: TopicPartition, follower: BrokerId, now: Time) -> bool {
+        self.brokers().any(|(_, broker)| broker.is_throttling(partition, follower, now))
+    }
+
     /// Returns whether the cluster uses ZooKeeper.
     pub fn has_zookeeper(&self) -> bool {
         self.agreed.is_none()

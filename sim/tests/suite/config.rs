@@ -6,7 +6,7 @@ use crate::vectors::{VERSIONS, at, covers};
 use flate2::read::GzDecoder;
 use kafka::config::{
     BrokerConfig, CleanupPolicy, ConfigKind, ConsumerConfig, DefaultValue, Definition, OffsetReset,
-    ProducerConfig, Ratio, TopicConfig, default_of, has_an_effect, names,
+    ProducerConfig, Ratio, ThrottledReplicas, TopicConfig, default_of, has_an_effect, names,
 };
 use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
@@ -149,6 +149,8 @@ fn every_config_field_has_kafkas_default() {
             "replica.fetch.wait.max.ms" => broker.replica_fetch_wait_max.written(),
             "replica.fetch.max.bytes" => broker.replica_fetch_max_bytes.written(),
             "replica.fetch.response.max.bytes" => broker.replica_fetch_response_max_bytes.written(),
+            "replication.quota.window.num" => broker.quotas.replication_samples.written(),
+            "replication.quota.window.size.seconds" => (broker.quotas.replication_sample.millis() / 1000).to_string(),
             "replica.fetch.backoff.ms" => broker.replica_fetch_backoff.written(),
             "replica.socket.timeout.ms" => broker.replica_socket_timeout.written(),
             "num.replica.fetchers" => broker.num_replica_fetchers.written(),
@@ -302,6 +304,8 @@ fn every_config_field_has_kafkas_default() {
             "min.compaction.lag.ms" => topic.min_compaction_lag.written(),
             "max.compaction.lag.ms" => never(topic.max_compaction_lag),
             "min.cleanable.dirty.ratio" => topic.min_cleanable_ratio.written(),
+            "leader.replication.throttled.replicas" => no_replicas(&topic.leader_throttled),
+            "follower.replication.throttled.replicas" => no_replicas(&topic.follower_throttled),
         };
         // `internal.segment.bytes` takes its value from `segment.bytes` when it is not set.
         complete(ConfigKind::Topic, &checked, &["internal.segment.bytes"]);
@@ -381,6 +385,11 @@ fn every_config_field_has_kafkas_default() {
         assert_eq!(names, classes.collect::<Vec<_>>(), "{version}");
         complete(ConfigKind::Consumer, &checked, &["partition.assignment.strategy"]);
     }
+}
+
+fn no_replicas(throttled: &ThrottledReplicas) -> String {
+    assert_eq!(*throttled, ThrottledReplicas::None, "no replica is throttled by default");
+    "[]".to_owned()
 }
 
 fn policy(cleanup: CleanupPolicy) -> String {

@@ -73,6 +73,7 @@ mod shrink;
 mod slow_link;
 #[cfg(feature = "proptest")]
 mod strategies;
+mod throttles;
 mod tidy;
 mod timings;
 mod trust;

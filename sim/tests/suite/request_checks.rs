@@ -190,6 +190,8 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
         (json!({ "abort_transaction": "orders-0" }), None),
         (json!({ "reassign": { "orders-0": [1, 2] } }), None),
         (json!({ "move_replica": { "of": "orders-0", "at": "broker-1", "to": "/kafka-logs" } }), Some(false)),
+        (json!({ "throttle": { "rate": 1000, "reassign": { "orders-0": [0, 2] } } }), None),
+        (json!({ "verify_reassignment": "orders-0" }), None),
         (json!({ "list_reassignments": [] }), None),
         (json!({ "cancel_reassignment": ["orders-0"] }), None),
         (json!({ "elect_preferred": ["orders-0"] }), None),

@@ -24,7 +24,7 @@ const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft",
 /// `broker.id` equals the number in the broker's name, such as 1 for `broker-1`.
 const ONLY_CHECKED: &str = "broker.id";
 
-/// The only topic setting that affects a run but has no broker setting as its default.
+/// The only topic setting that changes a log but has no broker setting as its default.
 const ONLY_OF_TOPICS: &str = "internal.segment.bytes";
 
 fn read(file: &str) -> String {
@@ -218,7 +218,9 @@ fn internal_segment_bytes_overrides_segment_bytes() {
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (_, in_any_release) = topic_defaults(|_| true);
     for name in Definition::all(ConfigKind::Topic).iter().map(|definition| definition.name) {
-        let is_tested = in_any_release.get(name).is_some() || name == ONLY_OF_TOPICS;
+        // `throttles.rs` tests the lists of throttled replicas.
+        let is_throttle = name.ends_with(".throttled.replicas");
+        let is_tested = in_any_release.get(name).is_some() || name == ONLY_OF_TOPICS || is_throttle;
         assert_eq!(has_an_effect(ConfigKind::Topic, name), is_tested, "{name}");
     }
     // Test KRaft in Kafka 3.9 as well as in 4.4. Kafka 3.9 still allows `min.insync.replicas` to be set for a single

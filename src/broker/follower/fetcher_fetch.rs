@@ -38,7 +38,8 @@ impl ReplicaFetcher {
             forgotten: Vec::new(),
             directory: None,
         };
-        let is_unchanged = self.session.is_open() && self.last_fetch_is_current(replicas, env);
+        let is_unchanged =
+            self.session.is_open() && self.throttled.is_empty() && self.last_fetch_is_current(replicas, env);
         if is_unchanged {
             self.session.repeat(&mut request);
         } else {
@@ -64,12 +65,41 @@ impl ReplicaFetcher {
         })
     }
 
+    /// Returns whether the next fetch may include a partition: it is not truncating, delayed or throttled.
+    pub(super) fn may_fetch(&self, state: &FetchState, now: Time) -> bool {
+        state.is_ready(Phase::Fetching, now) && !self.throttled.contains(&state.partition)
+    }
+
+    /// Determines the partitions that the follower's replication throttle keeps out of the next fetch.
+    pub(super) fn update_throttled(&mut self, replicas: &mut ReplicaManager, env: &mut Env<'_>) {
+        self.throttled.clear();
+        for &partition in self.lagging.iter().filter(|_| !self.is_dead) {
+            let is_ready =
+                self.partitions.get(partition).is_some_and(|it| it.is_ready(Phase::Fetching, env.now));
+            if is_ready && replicas.throttles_follower(partition, env) {
+                self.throttled.push(partition);
+            }
+        }
+    }
+
+    /// Records whether a partition may be behind the leader's high watermark.
+    pub(super) fn set_lagging(&mut self, partition: TopicPartition, lags: bool) {
+        match (self.lagging.iter().position(|known| *known == partition), lags) {
+            (None, true) => self.lagging.push(partition),
+            (Some(index), false) => {
+                self.lagging.swap_remove(index);
+            }
+            _ => {}
+        }
+    }
+
     fn list_wanted(&mut self, era: &Era, replicas: &ReplicaManager, now: Time) {
-        self.wanted.clear();
+        let mut wanted = std::mem::take(&mut self.wanted);
+        wanted.clear();
         let finds_divergence = truncation::cuts_on_fetch(era.rules.truncation);
-        for state in self.partitions.iter().filter(|state| state.is_ready(Phase::Fetching, now)) {
+        for state in self.partitions.iter().filter(|state| self.may_fetch(state, now)) {
             let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
-            self.wanted.push(FetchPartition {
+            wanted.push(FetchPartition {
                 partition: state.partition,
                 topic_id: replica.log.topic_id(),
                 fetch_offset: state.offset,
@@ -79,6 +109,7 @@ impl ReplicaFetcher {
                 last_fetched_epoch: state.last_fetched_epoch.filter(|_| finds_divergence),
             });
         }
+        self.wanted = wanted;
     }
 
     pub(super) fn on_fetched(
@@ -176,12 +207,16 @@ impl ReplicaFetcher {
         );
         match appended {
             Ok(()) => {
+                replicas.record_fetched(fetched, env.now);
                 if let Some(last) = fetched.records.last() {
+                    self.set_lagging(state.partition, last.header.next_offset() < fetched.high_watermark);
                     self.partitions.put(FetchState {
                         offset: last.header.next_offset(),
                         last_fetched_epoch: Some(last.header.partition_leader_epoch),
                         ..state
                     });
+                } else if state.offset >= fetched.high_watermark {
+                    self.set_lagging(state.partition, false);
                 }
                 true
             }

@@ -5,7 +5,7 @@
 //! 2. LeaderAndIsr and StopReplica remove partitions from fetchers and add them to others.
 //! 3. A fetcher without partitions is shut down and its connection is closed.
 //!
-//! Left out: resizing the pool at run time, quotas.
+//! Left out: resizing the pool at run time.
 
 use crate::broker::follower::replica_fetcher::ReplicaFetcher;
 use crate::broker::replica::replica_manager::ReplicaManager;

@@ -26,8 +26,10 @@
 //! From 1.1 on, fetches belong to a session ([`FetchSessionHandler`]) and list only the partitions that changed. If all
 //! partitions are delayed, one more request is sent to remove them from the session.
 //!
-//! Left out: throttling, the failed-partitions count, resizing. Kafka sends the requests of step 3 under a lock that
-//! blocks LeaderAndIsr. Here the response is ignored if the partition was removed in the meantime.
+//! A partition that the follower's replication throttle holds back is omitted from the fetch, like a delayed one.
+//!
+//! Left out: the failed-partitions count, resizing. Kafka sends the requests of step 3 under a lock that blocks
+//! LeaderAndIsr. Here the response is ignored if the partition was removed in the meantime.
 
 use crate::broker::follower::fetch_state::{FetchState, FetchStates, Phase};
 use crate::broker::follower::fetcher_manager::Calls;
@@ -56,6 +58,11 @@ pub struct ReplicaFetcher {
     /// The partitions that got OFFSET_OUT_OF_RANGE, each with the leader epoch of that fetch. The fetcher sends
     /// ListOffsets for the first partition in this list.
     pub(in crate::broker) out_of_range: Vec<(TopicPartition, LeaderEpoch)>,
+    /// The partitions that are not known to have reached the leader's high watermark (`isReplicaInSync`). Only these
+    /// can be throttled.
+    pub(super) lagging: Vec<TopicPartition>,
+    /// The partitions that the follower's replication throttle keeps out of the next fetch.
+    pub(super) throttled: Vec<TopicPartition>,
     in_flight: Option<InFlightRequest>,
     /// The follower's state for its fetch session. It holds the partitions of the Fetch request in flight, and the
     /// fetch parameters (such as the fetch offset) that the leader has cached for them.
@@ -144,6 +151,8 @@ impl ReplicaFetcher {
             connection: Connection::Closed,
             partitions: FetchStates::default(),
             out_of_range: Vec::new(),
+            lagging: Vec::new(),
+            throttled: Vec::new(),
             in_flight: None,
             session: FetchSessionHandler::default(),
             wanted: Vec::new(),
@@ -209,6 +218,7 @@ impl ReplicaFetcher {
             phase,
             delayed_until: Time::ZERO,
         });
+        self.set_lagging(partition, true);
         if let Some(backoff) = &mut self.backoff {
             backoff.until = env.now;
         }
@@ -217,6 +227,7 @@ impl ReplicaFetcher {
     /// Removes a partition from the fetcher.
     pub fn remove(&mut self, partition: TopicPartition) {
         self.partitions.remove(partition);
+        self.set_lagging(partition, false);
         // Also remove the partition from `out_of_range`, the list of partitions that got OFFSET_OUT_OF_RANGE.
         // Exception: the first entry stays while its ListOffsets request is in flight, because the response handler
         // needs it.
@@ -241,6 +252,9 @@ impl ReplicaFetcher {
             backoff.failed.iter().for_each(|partition| self.delay(*partition, env.now));
         }
         while self.in_flight.is_none() && self.backoff.is_none() {
+            if replicas.throttles.is_some() {
+                self.update_throttled(replicas, env);
+            }
             let Some(next) = self.next(env.now) else { return };
             match (next, self.connection) {
                 (Next::Sleep, _) => {
@@ -360,16 +374,17 @@ impl ReplicaFetcher {
     /// Returns what the replica fetcher must do next, or `None` if the fetcher has no partitions or its thread has
     /// died.
     fn next(&self, now: Time) -> Option<Next> {
-        let any = |phase| self.partitions.iter().any(|state| state.is_ready(phase, now));
         if self.is_dead {
             None
         } else if !self.out_of_range.is_empty() {
             Some(Next::RequestLeaderEnd)
         } else if self.partitions.is_empty() {
             None
-        } else if !self.truncation_step_done && any(Phase::Truncating) {
+        } else if !self.truncation_step_done
+            && self.partitions.iter().any(|state| state.is_ready(Phase::Truncating, now))
+        {
             Some(Next::RequestEpochEnds)
-        } else if self.session.is_open() || any(Phase::Fetching) {
+        } else if self.session.is_open() || self.partitions.iter().any(|state| self.may_fetch(state, now)) {
             Some(Next::Fetch)
         } else {
             Some(Next::Sleep)

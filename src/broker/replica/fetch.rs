@@ -33,14 +33,16 @@
 //! An incremental fetch is first expanded to all partitions of its session. Unchanged partitions are then removed from
 //! the response (`fetch_sessions.rs`). Reading is in `fetch_read.rs`, and follower positions are in `positions.rs`.
 //!
-//! Left out: throttling. The high watermark is recomputed only if the follower's position has changed, as from 2.4 on
-//! (KAFKA-8841).
+//! A partition that a replication throttle holds back is treated as if it had no new records (`throttle.rs`).
+//!
+//! The high watermark is recomputed only if the follower's position has changed, as from 2.4 on (KAFKA-8841).
 
 use crate::broker::replica::fetch_read::CheckedPartition;
 use crate::broker::replica::fetch_sessions::{FetchContext, FetchSession, RequestedPartitions};
 use crate::broker::replica::positions::PositionUpdate;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::throttle::Throttling;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::node::{Env, ReplyTo};
@@ -197,9 +199,15 @@ impl ReplicaManager {
     /// Tries to complete the delayed fetches that watch this partition.
     pub(in crate::broker) fn complete_fetches(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         for id in self.fetches.watching(tp) {
+            self.measure_leader_throttle(env.now);
             if self.can_complete(self.fetches.get(id), tp, env) {
                 let fetch = self.fetches.take(id);
                 self.complete_fetch(&fetch, env);
+            } else if self.throttles.is_some() {
+                let follower = self.fetches.get(id).follower();
+                if self.leader_throttling(tp, follower) == Throttling::FullWait {
+                    self.on_leader_throttled(tp, follower, Throttling::FullWait, env);
+                }
             }
         }
         self.fetches.purge_completed(tp);
@@ -220,12 +228,21 @@ impl ReplicaManager {
     /// Validates the partitions of a Fetch request, and determines what can be read from each. Skips partitions that
     /// are known to have no new data. To save allocations, the caller should return the vector to `read_buffers` after
     /// use.
-    fn check_partitions(&mut self, fetch: &DelayedFetch, env: &Env<'_>) -> Vec<CheckedPartition> {
+    fn check_partitions(&mut self, fetch: &DelayedFetch, env: &mut Env<'_>) -> Vec<CheckedPartition> {
+        self.measure_leader_throttle(env.now);
         let mut checked = self.read_buffers.pop().unwrap_or_default();
         let session = self.fetch_sessions.at_request(fetch.context);
         checked.extend(
             self.active_indexes(fetch, session, env).map(|index| self.check_partition(fetch, session, index)),
         );
+        if self.throttles.is_some() {
+            for one in &checked {
+                if one.state.is_ok_and(|state| state.throttling == Throttling::NoRecords) {
+                    let tp = fetch.requested.partitions[one.index].partition;
+                    self.on_leader_throttled(tp, fetch.follower(), Throttling::NoRecords, env);
+                }
+            }
+        }
         checked
     }
 
@@ -258,6 +275,9 @@ impl ReplicaManager {
         }
         let requested = (fetch.request.replica, &**fetch.requested.partitions);
         self.fetch_sessions.prune(fetch.context, requested, &mut response, env);
+        if self.throttles.is_some() && fetch.follower().is_some() {
+            self.record_sent(&response, env.now);
+        }
         self.reply(fetch.reply_to, response, env);
     }
 
@@ -268,7 +288,8 @@ impl ReplicaManager {
         let is_changed = |index: &usize| fetch.requested.partitions[*index].partition == changed;
         let first = self.active_indexes(fetch, session, env).filter(is_changed);
         let others = self.active_indexes(fetch, session, env).filter(|index| !is_changed(index));
-        is_complete(fetch, first.chain(others).map(|index| self.check_partition(fetch, session, index)))
+        let checked = first.chain(others).map(|index| self.check_partition(fetch, session, index));
+        is_complete(fetch, checked.map(CheckedPartition::for_waiting_fetch))
     }
 }
 

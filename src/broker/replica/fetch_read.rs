@@ -8,6 +8,7 @@ use crate::broker::replica::fetch::DelayedFetch;
 use crate::broker::replica::fetch_sessions::FetchSession;
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::broker::replica::throttle::Throttling;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Offset};
@@ -71,12 +72,24 @@ pub(in crate::broker) struct ReadState {
     /// Whether an earlier response in the fetch session already contained the partition's current high watermark and
     /// log start offset. If so, this response can omit the partition.
     was_sent: bool,
+    /// What the leader's replication throttle does to the readable records. `Throttling::None` if there are none.
+    pub(super) throttling: Throttling,
 }
 
 impl CheckedPartition {
     /// Returns whether an incremental Fetch response may omit the partition, because it has nothing new.
     fn is_unchanged(&self) -> bool {
         self.state.is_ok_and(|state| state.was_sent)
+    }
+
+    /// Returns the partition as a fetch in the purgatory sees it: without the bytes that do not end its wait.
+    pub(super) fn for_waiting_fetch(mut self) -> CheckedPartition {
+        if let Ok(state) = &mut self.state
+            && state.throttling == Throttling::FullWait
+        {
+            state.bytes = 0;
+        }
+        self
     }
 }
 
@@ -167,6 +180,9 @@ impl ReplicaManager {
         } else {
             partition.readable_bytes(requested.fetch_offset, limit, u64::from(requested.max_bytes))
         };
+        let throttling =
+            if bytes == 0 { Throttling::None } else { self.leader_throttling(requested.partition, follower) };
+        let bytes = if throttling == Throttling::NoRecords { 0 } else { bytes };
         // One read never crosses a segment boundary. If the fetch offset is in an older segment, waiting therefore
         // cannot add bytes to the response (`DelayedFetch`).
         let is_short = (1..u64::from(fetch.request.min_bytes)).contains(&bytes);
@@ -190,6 +206,7 @@ impl ReplicaManager {
             is_outside_isr,
             preferred,
             was_sent: false,
+            throttling,
         })
     }
 
@@ -355,7 +372,7 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> Result<Vec<RecordBatch>, KafkaError> {
         let nothing = state.is_unassigned || state.diverging.is_some() || state.preferred.is_some();
-        if nothing || requested.fetch_offset >= state.limit {
+        if nothing || state.throttling == Throttling::NoRecords || requested.fetch_offset >= state.limit {
             return Ok(Vec::new());
         }
         let partition = self.partitions.get(requested.partition).expect("a readable partition is hosted");

@@ -12,8 +12,6 @@
 //!    includes a member that is joining and one that is leaving.
 //!
 //! Times are *wall clock* times, as in Kafka (`time.milliseconds`), so a clock that jumps ahead makes followers lag.
-//!
-//! Left out: throttling of followers.
 
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
 use crate::rules::high_watermark::HighWatermark;

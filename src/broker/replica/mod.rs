@@ -24,6 +24,7 @@ pub mod replica_manager;
 mod replica_tests;
 mod retention;
 mod roles;
+mod throttle;
 mod timer_notes;
 mod timing_wheel;
 mod topic_ids;

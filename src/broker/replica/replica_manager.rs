@@ -13,10 +13,8 @@
 //! 6. A disk failure takes a log directory offline, or makes the process exit (`directories.rs`).
 //!
 //! The other methods are in `roles.rs`, `moves.rs`, `high_watermark.rs`, [`super::produce`], [`super::fetch`],
-//! [`super::list_offsets`], [`super::epoch_end`], [`super::delete_records`], [`crate::broker::follower::follower_log`]
-//! and [`super::checkpoints`].
-//!
-//! Left out: quotas.
+//! [`super::list_offsets`], [`super::epoch_end`], [`super::delete_records`], [`crate::broker::follower::follower_log`],
+//! [`super::checkpoints`] and `throttle.rs`.
 
 use crate::broker::client_quotas::ClientQuotas;
 use crate::broker::control::alter_partition_queue::AlterPartitionQueue;
@@ -33,6 +31,7 @@ use crate::broker::replica::partition::Partition;
 use crate::broker::replica::produce::DelayedProduce;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::broker::replica::purgatory::Purgatory;
+use crate::broker::replica::throttle::Throttles;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::disk::DiskError;
 use crate::era::Era;
@@ -87,6 +86,8 @@ pub struct ReplicaManager {
     /// Each entry is (coordinator, id of the append, offset or error).
     pub(in crate::broker) stored: Vec<(Owner, u64, Result<Offset, KafkaError>)>,
     pub(in crate::broker) cleaner: LogCleaner,
+    /// The replication throttles. `None` until the broker first has a throttle rate.
+    pub(in crate::broker) throttles: Option<Box<Throttles>>,
     pub(in crate::broker) isr_writes: IsrWrites,
     pub(in crate::broker) alter_partition: AlterPartitionQueue,
     /// This broker's registered broker epoch. Set only in KRaft mode.
@@ -200,6 +201,7 @@ impl ReplicaManager {
             deletes: Purgatory::default(),
             stored: Vec::new(),
             cleaner: LogCleaner::default(),
+            throttles: None,
             isr_writes: IsrWrites::default(),
             alter_partition: AlterPartitionQueue::default(),
             registered_as: None,

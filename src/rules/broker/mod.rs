@@ -2,6 +2,7 @@
 
 pub mod broker_epoch;
 pub mod clean_marker;
+pub mod default_throttle;
 pub mod deleted_directory;
 pub mod directory_flush;
 pub mod empty_segment;

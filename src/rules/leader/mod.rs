@@ -17,6 +17,7 @@ pub mod isr_answer_error;
 pub mod isr_answer_version;
 pub mod isr_shrink;
 pub mod isr_writer;
+pub mod leader_throttle;
 pub mod leaving_members;
 pub mod live_brokers;
 pub mod marker_memory;

@@ -21,7 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "the property does not apply to partitions whose whole ISR is down",
+    excused: "the property does not apply to partitions whose whole ISR is down, or to replicas that a \
+         replication throttle is holding back",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -33,6 +34,9 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         // added. That broker may still have a log for the partition.
         let assigned = context.nodes.control_plane().assigned(partition);
         outside.retain(|index| assigned.is_empty() || assigned.contains(&ghost.replicas[*index].broker));
+        outside.retain(|index| {
+            !context.nodes.is_throttled(partition, ghost.replicas[*index].broker, context.at)
+        });
         if outside.is_empty() || excuse(ghost, context.nodes).is_some() {
             continue;
         }

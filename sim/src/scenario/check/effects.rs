@@ -105,7 +105,7 @@ impl<'a> EffectContext<'a> {
     }
 }
 
-fn collect<'a>(steps: &'a [Step], path: &Path, all: &mut Vec<(&'a Step, Path)>) {
+pub(super) fn collect<'a>(steps: &'a [Step], path: &Path, all: &mut Vec<(&'a Step, Path)>) {
     for (index, step) in steps.iter().enumerate() {
         let path = path.index(index);
         all.push((step, path.clone()));

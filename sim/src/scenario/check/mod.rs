@@ -15,6 +15,7 @@ pub mod order;
 pub mod settings;
 pub(in crate::scenario) mod size;
 pub(in crate::scenario) mod steps;
+mod throttles;
 pub mod validate;
 mod warnings;
 pub(in crate::scenario) mod worlds;

@@ -11,7 +11,7 @@ use crate::scenario::eras::{has_quorum, of_node, why_not};
 use crate::scenario::run::internal_topics;
 use crate::scenario::run::plan::formatted_features;
 use crate::scenario::words::Setting;
-use kafka::config::{ConfigKind, is_passed_on};
+use kafka::config::{ConfigKind, ThrottleSide, is_passed_on};
 use kafka::era::Era;
 use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
 
@@ -52,6 +52,7 @@ impl ValidScenario {
             }));
         }
         notes.extend(self.unused_load_buffer(eras));
+        notes.extend(self.unused_throttles(eras));
         let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
         if with_quorum.is_empty() {
             notes.extend(self.quorum_keys_with_zookeeper());
@@ -86,8 +87,10 @@ impl ValidScenario {
 
     fn unused_settings(&self) -> Vec<String> {
         let is_for_plugins = |name: &&str| ConfigKind::ALL.iter().any(|kind| is_passed_on(*kind, name));
-        let (of_plugins, others): (Vec<&str>, Vec<&str>) =
-            self.unused.iter().map(String::as_str).partition(is_for_plugins);
+        // `unused_throttles` explains why a static throttle rate has no effect.
+        let unused =
+            self.unused.iter().map(String::as_str).filter(|name| !ThrottleSide::is_rate_setting(name));
+        let (of_plugins, others): (Vec<&str>, Vec<&str>) = unused.partition(is_for_plugins);
         let others = (!others.is_empty()).then(|| {
             format!(
                 "no effect from {settings}: these Kafka settings are valid, but this simulation ignores them",

@@ -79,6 +79,16 @@ impl Runner<'_> {
         at: &At<'_>,
     ) -> Result<(), Stop> {
         self.heading(text);
+        self.order_without_heading(command, refused, at)
+    }
+
+    /// Runs an admin command like [`Runner::order`], for a step that has already printed its heading.
+    pub fn order_without_heading(
+        &mut self,
+        command: Command,
+        refused: Option<&str>,
+        at: &At<'_>,
+    ) -> Result<(), Stop> {
         if at.in_trigger {
             let (path, refused) = (at.step.clone(), refused.map(str::to_owned));
             self.orders.push_back(Order::Background { path, verb: at.verb, refused, lists: None });

@@ -38,7 +38,9 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     let mut verdict: Vec<String> = missed.map(|damage| format!("damage: {damage}")).collect();
     verdict.push(format!("clients: {}", result.figures.in_words()));
     verdict.extend(noticed_by_clients(result));
-    verdict.extend(removed::not_judged_lines(&result.world.checks.not_judged(&result.world.nodes)));
+    verdict.extend(removed::not_judged_lines(
+        &result.world.checks.not_judged(&result.world.nodes, result.ended),
+    ));
     let mut judged = format!("verdict: {}", judged(result));
     let mut reasons = result
         .not_reached
@@ -438,7 +440,7 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "only_elsewhere": result.only_elsewhere.iter().map(in_json).collect::<Vec<_>>(),
     });
     removed::add_json(&result.audit, &mut object);
-    let not_judged = result.world.checks.not_judged(&result.world.nodes).into_iter();
+    let not_judged = result.world.checks.not_judged(&result.world.nodes, result.ended).into_iter();
     object["not_judged"] = not_judged
         .map(|one| json!({ "property": one.property, "partition": one.partition.to_string(), "reason": one.reason }))
         .collect();

@@ -13,12 +13,14 @@ use crate::scenario::source::{Found, Path};
 use crate::scenario::step::Sentence;
 use crate::scenario::text::strict::objects;
 use crate::scenario::words::{Many, Partition, Role, Setting, Table};
+use crate::world::control_plane::Settings;
 use kafka::command::Command;
-use kafka::config::{Reconfiguration, reconfiguration};
-use kafka::ids::TopicPartition;
+use kafka::config::{Reconfiguration, ThrottleSide, reconfiguration};
+use kafka::ids::{BrokerId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::metadata::fields::ConfigResourceType;
 use kafka::metadata::image::MetadataImage;
+use kafka::zookeeper::znode::{ZnodeData, broker_config_path};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +41,7 @@ pub struct SetBroker {
 
 objects!(SetBroker);
 
-fn all_of(many: &Many<Partition>) -> (Vec<TopicPartition>, String) {
+pub(super) fn all_of(many: &Many<Partition>) -> (Vec<TopicPartition>, String) {
     let all: Vec<TopicPartition> = many.0.iter().map(|partition| partition.0).collect();
     let names: Vec<String> = all.iter().map(TopicPartition::to_string).collect();
     (all, names.join(", "))
@@ -137,6 +139,20 @@ pub(super) fn committed<'a>(run: &'a Runner<'_>) -> Option<&'a MetadataImage> {
     Some(nodes.quorum_controller(nodes.active_controller()?.0)?.0.committed())
 }
 
+/// Returns the dynamic settings of one broker, or the cluster-wide defaults if `broker` is `None`. Returns `None` if a
+/// KRaft cluster has no active controller.
+pub(super) fn broker_settings(run: &Runner<'_>, broker: Option<BrokerId>) -> Option<Settings> {
+    if run.world.nodes.has_zookeeper() {
+        return Some(match run.world.nodes.zookeeper().get(&broker_config_path(broker)) {
+            Some((ZnodeData::Config(settings), _)) => (**settings).clone(),
+            _ => Settings::new(),
+        });
+    }
+    let resource = broker.map_or(String::new(), |broker| broker.to_string());
+    let known = committed(run)?.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()));
+    Some(known.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect())
+}
+
 impl Verb<SetBroker> for verb::SetBroker {
     fn check(set: &SetBroker, names: &Names, path: &Path) -> Result<(), Found> {
         if set.settings.0.is_empty() {
@@ -160,8 +176,8 @@ impl Verb<SetBroker> for verb::SetBroker {
             .map_or(Ok(()), |broker| role(names, broker, NodeKinds::Brokers, &path.key("broker")))
     }
 
-    fn exists(_: &SetBroker, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        if cluster.has_quorum {
+    fn exists(set: &SetBroker, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        if cluster.has_quorum || set.settings.names().all(ThrottleSide::is_rate_setting) {
             return Ok(());
         }
         let what = format!(
@@ -169,7 +185,8 @@ impl Verb<SetBroker> for verb::SetBroker {
             cluster.era
         );
         Err(Problem::new(what)
-            .help("to change the settings of a topic, use `set`, which works with both ZooKeeper and KRaft"))
+            .help("to change the settings of a topic, use `set`, which works with both ZooKeeper and KRaft")
+            .help("with ZooKeeper, `set_broker` can change only the rates of replication throttles"))
     }
 
     fn settings(set: &SetBroker, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
@@ -181,13 +198,12 @@ impl Verb<SetBroker> for verb::SetBroker {
 
     fn idle(set: &SetBroker, run: &Runner<'_>) -> Option<String> {
         let whose = match &set.broker {
-            None => String::new(),
-            Some(role) => run.look().broker_id(run.who(role)?)?.to_string(),
+            None => None,
+            Some(role) => Some(run.look().broker_id(run.who(role)?)?),
         };
-        let known = committed(run)?.configs.get(&(ConfigResourceType::Broker, whose.as_str().into()));
+        let known = broker_settings(run, whose)?;
         let has = |(name, value): &(String, Option<Setting>)| {
-            let is = known.and_then(|known| known.get(name.as_str()));
-            is.map(|is| &**is) == value.as_ref().map(|Setting(value)| value.as_str())
+            known.get(name) == value.as_ref().map(|Setting(value)| value)
         };
         (set.refused.is_none() && set.settings.0.iter().all(has))
             .then(|| "the broker settings already have these values".to_owned())

@@ -21,6 +21,7 @@ pub(in crate::scenario) mod operators;
 mod processes;
 pub(in crate::scenario) mod quorum;
 mod records;
+mod throttles;
 pub(in crate::scenario) mod time;
 mod transaction_tools;
 pub(in crate::scenario) mod transactions;
@@ -43,7 +44,7 @@ use std::borrow::Cow;
 // The argument types of the scenario steps.
 pub use {
     admin::*, applications::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*, machines::*,
-    messages::*, operators::*, quorum::*, records::*, time::*, transactions::*,
+    messages::*, operators::*, quorum::*, records::*, throttles::*, time::*, transactions::*,
 };
 
 /// The kind of action that a scenario step performs.
@@ -441,7 +442,8 @@ verbs! {
     /// Lists the ongoing reassignments and checks the result. Takes the expected list of partitions. Requires 2.4 or
     /// later.
     ListReassignments(Vec<Partition>) = "list_reassignments", Operator;
-    /// Changes the dynamic `settings` of one `broker`, or of all brokers. KRaft only.
+    /// Changes the dynamic `settings` of one `broker`, or of all brokers. With ZooKeeper, only the rates of
+    /// replication throttles can be changed.
     SetBroker(SetBroker) = "set_broker", Operator;
     /// Sets a `feature`, such as `metadata.version`, to a new `level`, as `kafka-features` does. To lower the level,
     /// also set `way` to `downgrade` or `unsafe-downgrade`. KRaft only.
@@ -528,6 +530,13 @@ verbs! {
         /// Starts to move a replica between the log directories of a broker. `of` is the partition, `at` the broker,
         /// and `to` the new directory. Requires 1.1 or later.
         MoveReplica(MoveReplica) = "move_replica", Operator;
+        /// Limits reassignments to a `rate` in bytes per second, as `kafka-reassign-partitions.sh --execute --throttle`
+        /// does. With `reassign`, the step also starts a reassignment. Without it, the step sets the rate of the
+        /// reassignments in progress.
+        Throttle(Throttle) = "throttle", Operator;
+        /// Removes the throttles of a completed reassignment, as `kafka-reassign-partitions.sh --verify` does. The
+        /// throttles stay while any reassignment is in progress. Takes one or more partitions.
+        VerifyReassignment(Many<Partition>) = "verify_reassignment", Operator;
         /// Configures the records that later `produce` and `workload` steps send: their `timestamp`, their `keys`, and
         /// the percentage of `tombstones` among them.
         Records(Records) = "records", Application;

@@ -401,7 +401,7 @@ impl Verb<Many<Partition>> for verb::ElectPreferred {
 }
 
 /// Returns each partition of a reassignment with its target replicas.
-fn targets(table: &Table<Vec<i32>>) -> impl Iterator<Item = (TopicPartition, Vec<BrokerId>)> {
+pub(super) fn targets(table: &Table<Vec<i32>>) -> impl Iterator<Item = (TopicPartition, Vec<BrokerId>)> {
     table.0.iter().map(|(name, replicas)| {
         let partition = TopicPartition::parse(name).expect("partition names were validated");
         (partition, replicas.iter().map(|id| BrokerId(*id)).collect())

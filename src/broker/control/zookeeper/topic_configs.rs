@@ -6,8 +6,9 @@
 //! 4. A notification can also name another entity, such as a client with quotas. Notifications are never removed, so a
 //!    broker that starts finds every such entity through them.
 //!
-//! Left out: configs of brokers and users; removal of notifications after 15 minutes; validation of a topic's config
-//! against the message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
+//! Left out: configs of users; broker settings other than throttle rates; removal of notifications after 15 minutes;
+//! validation of a topic's config against the message format. An invalid config (which Kafka's tools refuse to write)
+//! is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
 use crate::config::TopicConfig;
@@ -38,6 +39,8 @@ pub struct TopicConfigs {
     wanted_entities: BTreeSet<Arc<str>>,
     /// The configs of such entities that were read, and that the broker has not applied yet.
     pub(super) read_entities: Vec<(Arc<str>, EntityConfig)>,
+    /// The dynamic broker settings that the broker has applied, by entity, such as `brokers/1`.
+    pub(super) brokers: BTreeMap<Arc<str>, EntityConfig>,
 }
 
 #[derive(Clone, Debug)]
@@ -80,6 +83,7 @@ impl TopicConfigs {
             wanted: BTreeSet::new(),
             wanted_entities: BTreeSet::new(),
             read_entities: Vec::new(),
+            brokers: BTreeMap::new(),
         }
     }
 

@@ -165,7 +165,7 @@ fn a_consumer_reads_only_the_remaining_records_of_a_partly_deleted_batch() {
 /// Runs a scenario, and returns the lines of its summary that list the properties that were not checked.
 fn not_judged(release: &str, scenario: &Value) -> Vec<String> {
     let world = run_in(release, scenario).0.world;
-    super::removed::not_judged_lines(&world.checks.not_judged(&world.nodes))
+    super::removed::not_judged_lines(&world.checks.not_judged(&world.nodes, world.now()))
 }
 
 #[test]

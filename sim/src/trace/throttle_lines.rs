@@ -1,0 +1,23 @@
+//! The lines that a run prints when a replication throttle begins to hold back records.
+
+use super::lines::Scene;
+use kafka::config::ThrottleSide;
+use kafka::note::ReplicaNote;
+
+/// Returns the text for an event of a replication throttle. Returns `None` for other events.
+pub(super) fn text(note: &ReplicaNote, scene: &Scene<'_>) -> Option<String> {
+    let (action, side, rate) = match *note {
+        ReplicaNote::LeaderThrottled { follower, rate } => {
+            let reader = follower.map_or("consumers".to_owned(), |follower| scene.broker(follower));
+            (format!("THROTTLES {reader}"), ThrottleSide::Leader, rate)
+        }
+        ReplicaNote::InSyncFetchDelayed { follower, rate } => {
+            (format!("DELAYS the in-sync follower {}", scene.broker(follower)), ThrottleSide::Leader, rate)
+        }
+        ReplicaNote::FollowerThrottled { rate } => {
+            ("THROTTLES its fetches".to_owned(), ThrottleSide::Follower, rate)
+        }
+        _ => return None,
+    };
+    Some(format!("{action}: {setting}={rate} is exceeded", setting = side.rate_setting()))
+}
