@@ -159,6 +159,24 @@ impl Broker {
         self.control.is_running() && !self.control.is_closing()
     }
 
+    /// Returns whether the broker has closed its ports to shut down.
+    pub fn is_closing(&self) -> bool {
+        self.control.is_closing()
+    }
+
+    /// Tells a starting broker that it needs `time` to load its logs. Kafka registers with the KRaft controller first,
+    /// so that time does not count towards `initial.broker.registration.timeout.ms`.
+    pub fn allow_for_loading(&mut self, time: Micros) {
+        if let ControlPlane::KRaft(control) = &mut self.control {
+            control.postpone_registration_timeout(time);
+        }
+    }
+
+    /// Returns the number of partitions in one of the broker's fetch sessions.
+    pub fn fetch_session_size(&self, session: i32) -> Option<usize> {
+        self.data.replicas.fetch_sessions.size_of(session)
+    }
+
     /// Returns the current settings of the broker's socket server and thread pools.
     pub fn threads(&self) -> &ThreadConfig {
         &self.data.config.threads

@@ -79,9 +79,10 @@ impl World {
     #[inline(never)]
     pub(super) fn packet_arrives(&mut self, inbound: Inbound) -> Option<EventId> {
         let now = self.nodes.now;
-        let (_, node) = self.kernel.network.connections.get(inbound.connection)?.ends(inbound.direction);
+        let connection = self.kernel.network.connections.get(inbound.connection)?;
+        let (_, node) = connection.ends(inbound.direction);
         let server = self.kernel.machines[usize::from(node.0)].server.as_ref();
-        if server.is_none_or(|server| server.is_exiting()) || self.nodes.slot(node).status == Status::Down {
+        if server.is_none() || self.nodes.slot(node).status == Status::Down {
             return self.packet_received(inbound);
         }
         let event = match inbound.packet {
@@ -105,7 +106,12 @@ impl World {
         let connection = self.kernel.network.connections.get(id)?;
         let (opener, channel) = (connection.opener, connection.channel);
         let is_abandoned = connection.broken || connection.opener_end != OpenerEnd::Opening;
-        if (attempt > 0 && is_abandoned) || !self.server(node).admits(id, channel, attempt, now) {
+        if attempt > 0 && is_abandoned {
+            return None;
+        }
+        let is_lost = attempt > 0 && self.kernel.network.links.is_cut(opener, node);
+        if is_lost || !self.server(node).admits(channel, now) {
+            self.server(node).repeat_syn(id, attempt, now);
             return None;
         }
         let syn = Inbound { connection: id, direction: Direction::Forward, packet: Packet::Syn, cause };
@@ -239,8 +245,8 @@ impl World {
         let Kernel { machines, scheduler, .. } = &mut self.kernel;
         let machine = &mut machines[usize::from(node.0)];
         let Some(server) = &mut machine.server else { return };
-        for Inbound { connection, direction, packet, cause } in server.reset(now) {
-            scheduler.schedule(now, 0, cause, Pending::Packet { connection, direction, packet });
+        for (at, Inbound { connection, direction, packet, cause }) in server.reset(now) {
+            scheduler.schedule(at.max(now), 0, cause, Pending::Packet { connection, direction, packet });
         }
     }
 }

@@ -191,7 +191,9 @@ impl World {
         slot.status = crate::world::nodes::Status::Down;
         let ended = std::mem::replace(&mut slot.process, std::sync::Arc::clone(&machine.pristine));
         scratch.ended = Some((node, ended));
-        let at = self.nodes.now.max(machine.busy_until);
+        // A broker on a described machine may be busy loading its logs for minutes, but a kill ends that at once.
+        let at =
+            if machine.server.is_some() { self.nodes.now } else { self.nodes.now.max(machine.busy_until) };
         network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);
         self.reset_threads(node);
         self.reschedule(node);

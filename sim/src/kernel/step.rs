@@ -142,10 +142,12 @@ impl World {
         let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
         let connection = network.connections.get(id)?;
         let receiver = connection.ends(direction).1;
-        let is_exiting =
-            || machines[usize::from(receiver.0)].server.as_ref().is_some_and(|server| server.is_exiting());
+        let channel = connection.channel;
+        let is_shutting_down = || {
+            machines[usize::from(receiver.0)].server.as_ref().is_some_and(|server| server.refuses(channel))
+        };
         let is_closed = matches!(packet, crate::net::Packet::Syn)
-            && (self.nodes.is_closed(receiver, connection.channel) || is_exiting());
+            && (self.nodes.is_closed(receiver, channel) || is_shutting_down());
         let machine = ends::Machine {
             powered: machines[usize::from(receiver.0)].powered,
             listens: self.nodes.slots[usize::from(receiver.0)].status != Status::Down && !is_closed,
@@ -451,7 +453,7 @@ impl World {
         // A simulated process always takes at least one microsecond of virtual time to handle an input, such as a
         // request.
         let cpu_cost = Micros(step_cost.0 * u64::from(machine.slow));
-        let Delays { blocks: cost, leaves } = match (&mut machine.server, &*process) {
+        let Delays { blocks: cost, leaves } = match (&mut machine.server, &mut *process) {
             (Some(server), Process::Broker(broker)) => {
                 server.set_slowdown(machine.slow, &machine.disk);
                 let accesses = machine.disk.take_accesses();

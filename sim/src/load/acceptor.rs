@@ -7,7 +7,8 @@
 //! 3. It assigns the connections to the network threads in turn, and waits if each has 20 connections to set up.
 //!
 //! Left out: a separate inter-broker listener, which Kafka exempts from `max.connections`; bursts above the creation
-//! rate; the unbounded queue of new connections before 2.2; closing an idle connection whose request is in a purgatory.
+//! rate; the unbounded queue of new connections before 2.2; closing an idle connection whose request is in a purgatory;
+//! closing connections when `max.connections` is lowered.
 
 use super::call::{Client, Peer};
 use super::pool::CONTROL_PLANE;
@@ -39,9 +40,8 @@ pub(super) struct Acceptor {
 }
 
 impl Server {
-    /// Returns whether the listen backlog has room for a connection attempt. If not, the attempt is repeated later.
-    /// `attempt` is the number of earlier attempts for this connection.
-    pub fn admits(&mut self, id: ConnectionId, channel: Channel, attempt: u32, now: Time) -> bool {
+    /// Returns whether the listen backlog has room for a connection attempt.
+    pub fn admits(&mut self, channel: Channel, now: Time) -> bool {
         // Linux holds one connection more than the configured backlog.
         let has_room = self.acceptor.backlog.len() <= self.config.listen_backlog as usize;
         if has_room || !self.serves(channel) || self.is_control_plane(channel) {
@@ -52,8 +52,12 @@ impl Server {
         if self.is_news("backlog", 1) {
             self.report(BrokerNote::BacklogFull { size: self.config.listen_backlog });
         }
-        self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
         false
+    }
+
+    /// Lets the client's machine send a SYN again later. `attempt` is the number of its earlier SYNs.
+    pub fn repeat_syn(&mut self, id: ConnectionId, attempt: u32, now: Time) {
+        self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
     }
 
     /// Adds a connection whose TCP handshake is complete to the backlog.
@@ -87,7 +91,7 @@ impl Server {
     }
 
     /// Returns whether the broker's socket server serves a channel. A KRaft controller in the same process has its own.
-    fn serves(&self, channel: Channel) -> bool {
+    pub(super) fn serves(&self, channel: Channel) -> bool {
         let is_for_controller = matches!(
             channel,
             Channel::Raft | Channel::Heartbeat | Channel::Forwarding | Channel::ToController

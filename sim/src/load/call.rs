@@ -52,6 +52,8 @@ pub(super) struct Call {
     pub item: Option<Item>,
     pub api: Option<ApiKey>,
     pub size: Size,
+    /// The id of the fetch session, for a Fetch request that belongs to one.
+    pub fetch_session: Option<i32>,
     pub response: Option<Outgoing>,
     pub response_size: Size,
     /// The disk time in nanoseconds to read the records of the response that are not in the page cache.
@@ -70,7 +72,15 @@ impl Call {
             Work::Request { request, .. } => (Some(request.api()), request_size(request)),
             _ => (None, Size::default()),
         };
+        let fetch_session = match &item.work {
+            Work::Request { request, .. } => match &**request {
+                Request::Fetch(fetch) => fetch.session.map(|metadata| metadata.session),
+                _ => None,
+            },
+            _ => None,
+        };
         Call {
+            fetch_session,
             stage: Stage::Reading,
             arrived: item.at,
             item: Some(item),

@@ -16,6 +16,7 @@ use super::storage::DiskWork;
 use super::usage::{Activity, Measurement};
 use super::{Action, Outgoing, Server, Thread, Waiter};
 use crate::kernel::work::Work;
+use kafka::broker::Broker;
 use kafka::ids::{ConnectionId, TopicPartition};
 use kafka::messages::{ApiKey, Request};
 use kafka::node::Channel;
@@ -26,11 +27,16 @@ use std::collections::VecDeque;
 /// The capacity of the request queue of a control plane listener (KIP-291).
 const CONTROL_PLANE_QUEUE: usize = 20;
 
+/// An estimate of how many partitions without new records cost a Fetch request as much as one that has some.
+const IDLE_PARTITIONS_PER_ACTIVE: u64 = 10;
+
 /// The state of a request handler thread.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Handler {
     /// The connection whose request the thread is handling.
     connection: Option<ConnectionId>,
+    /// The CPU time in nanoseconds for the partitions of a fetch session that the request does not list.
+    idle_partitions: u64,
     /// What remains to do after the broker has handled the request. `None` until then.
     rest: Option<Rest>,
 }
@@ -107,7 +113,7 @@ impl Server {
             let (_, cost) = call.costs(&costs);
             cost.request + cost.of(call.size)
         });
-        self.handlers[handler] = Handler { connection: Some(id), rest: None };
+        self.handlers[handler] = Handler { connection: Some(id), ..Handler::default() };
         self.handlers.set_activity(handler, Activity::Cpu, now);
         self.use_cpu(nanos, Waiter::Handler(handler));
     }
@@ -167,6 +173,17 @@ impl Server {
         }
     }
 
+    /// Charges a handler thread for the partitions of its request's fetch session that the request does not list. Kafka
+    /// reads each of them to find out that it has no new records.
+    pub(super) fn count_idle_partitions(&mut self, handler: usize, broker: &Broker) {
+        let call = self.handlers[handler].connection.and_then(|id| self.peers.get(&id)?.call.as_ref());
+        let idle = call.and_then(|call| {
+            (broker.fetch_session_size(call.fetch_session?)? as u64).checked_sub(call.size.partitions)
+        });
+        let each = self.spec.costs.fetch_handler.partition / IDLE_PARTITIONS_PER_ACTIVE;
+        self.handlers[handler].idle_partitions = idle.unwrap_or(0) * each;
+    }
+
     /// Continues a handler thread's work after the broker has handled its request. The step has changed the logs of
     /// `changed`, and has produced a response for each connection in `responses`.
     pub(super) fn after_handler_step(
@@ -183,7 +200,7 @@ impl Server {
             let completion = if Some(*id) == own { 0 } else { cost.request };
             Some(completion + if call.api == Some(ApiKey::Fetch) { cost.of(call.response_size) } else { 0 })
         };
-        let cpu = responses.iter().filter_map(cpu_for).sum();
+        let cpu = self.handlers[handler].idle_partitions + responses.iter().filter_map(cpu_for).sum::<u64>();
         let locks = if disk.write > 0 { changed.to_vec() } else { Vec::new() };
         self.lock(&locks);
         self.handlers[handler].rest =
@@ -217,7 +234,7 @@ impl Server {
     }
 
     fn finish_request(&mut self, handler: usize) {
-        let Handler { connection, rest } = std::mem::take(&mut self.handlers[handler]);
+        let Handler { connection, rest, .. } = std::mem::take(&mut self.handlers[handler]);
         rest.into_iter().flat_map(|rest| rest.responses).for_each(|id| self.queue_response(id));
         // Another thread may have completed the request already, and the connection may have a new request by now.
         if let Some(id) = connection

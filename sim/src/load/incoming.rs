@@ -53,6 +53,10 @@ impl Incoming {
         self.lanes.values().flatten()
     }
 
+    pub fn is_fetcher_busy(&self, id: ConnectionId) -> bool {
+        self.fetchers.contains_key(&id)
+    }
+
     pub fn fetchers_busy(&self, now: Time) -> Micros {
         self.fetchers.values().fold(self.fetchers_busy, |sum, fetcher| sum + now.since(fetcher.busy_since))
     }
@@ -61,6 +65,9 @@ impl Incoming {
 impl Server {
     /// Starts to receive a packet. Returns the packet if it has been received at once.
     pub fn receive(&mut self, inbound: Inbound, now: Time) -> Option<Inbound> {
+        if let Some(peer) = self.peers.get_mut(&inbound.connection) {
+            peer.last_used = now;
+        }
         let lane = (inbound.connection, inbound.direction == Direction::Forward);
         if let Some(packets) = self.incoming.lanes.get_mut(&lane) {
             packets.push_back(inbound);
@@ -87,7 +94,7 @@ impl Server {
         }
     }
 
-    /// Gives a response to the replica fetcher thread of its connection.
+    /// Gives a response, or the loss of its connection, to a replica fetcher thread.
     pub(super) fn on_fetched(&mut self, id: ConnectionId, item: Item) {
         if let Some(fetcher) = self.incoming.fetchers.get_mut(&id) {
             return fetcher.waiting.push_back(item);
@@ -110,7 +117,8 @@ impl Server {
                 let nanos = cost.request + cost.of(response_size(response));
                 self.use_cpu(nanos, Waiter::Fetcher(id));
             }
-            _ => {
+            Some(_) => self.use_cpu(0, Waiter::Fetcher(id)),
+            None => {
                 self.incoming.fetchers_busy =
                     self.incoming.fetchers_busy + self.now.since(fetcher.busy_since);
                 self.incoming.fetchers.remove(&id);

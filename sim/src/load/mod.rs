@@ -14,7 +14,8 @@
 //! step of the broker ([`Server::after_step`]). At [`Server::due`], it performs [`Server::next_action`].
 //!
 //! Left out: races between threads, garbage collection, several listeners, a separate disk for each log directory,
-//! limits on background threads and on the threads of a KRaft controller, and the bandwidth of outgoing requests.
+//! limits on background threads and on the threads of a KRaft controller, and the bandwidth of outgoing requests. A
+//! network thread that is removed drops its queued requests, which Kafka still carries out.
 
 mod acceptor;
 mod call;
@@ -39,6 +40,9 @@ pub(crate) use usage::*;
 use crate::disk::SimDisk;
 use crate::kernel::work::{Item, Work};
 use crate::net::Packet;
+use crate::net::connection::Direction;
+use crate::world::facts::EventId;
+use crate::world::spec::EXPIRES_AFTER;
 use acceptor::Acceptor;
 use call::{Call, Peer};
 use handlers::{Handler, RequestQueue};
@@ -157,6 +161,8 @@ pub(crate) struct Server {
     recovered_bytes: u64,
     /// Whether the broker was serving requests after its last step.
     is_serving: bool,
+    /// Whether the broker has closed its ports to shut down.
+    is_closing: bool,
     /// Whether the broker has shut down, and only waits until its logs are flushed and closed.
     is_exiting: bool,
 }
@@ -207,6 +213,7 @@ impl Server {
             stepping: Thread::default(),
             recovered_bytes: 0,
             is_serving: false,
+            is_closing: false,
             is_exiting: false,
             spec,
         }
@@ -254,9 +261,10 @@ impl Server {
     }
 
     /// Discards the threads and queues of a process that has ended or is starting, and keeps the page cache. Returns
-    /// what the machine was still receiving.
-    pub fn reset(&mut self, now: Time) -> Vec<Inbound> {
-        let cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
+    /// the packets that the machine was still receiving or that will be repeated, with the time at which each arrives.
+    pub fn reset(&mut self, now: Time) -> Vec<(Time, Inbound)> {
+        let mut cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
+        cache.forget_dirty(|since| since + EXPIRES_AFTER <= now);
         let new = Server::with_cache(self.spec.clone(), &self.config, self.is_kraft, cache, now);
         let old = std::mem::replace(self, new);
         if old.follows_requests() {
@@ -266,7 +274,14 @@ impl Server {
             Action::Arrive(inbound) => Some(inbound),
             _ => None,
         });
-        received.chain(old.incoming.packets()).cloned().collect()
+        let repeated = old.timers.iter().filter_map(|(at, timer)| match *timer {
+            Timer::Syn(connection, _) => {
+                let (direction, cause) = (Direction::Forward, EventId::default());
+                Some((*at, Inbound { connection, direction, packet: Packet::Syn, cause }))
+            }
+            _ => None,
+        });
+        received.chain(old.incoming.packets()).map(|inbound| (now, inbound.clone())).chain(repeated).collect()
     }
 
     /// Empties the page cache after a power failure.
@@ -274,9 +289,9 @@ impl Server {
         self.storage.cache = PageCache::new(self.spec.page_cache);
     }
 
-    /// Returns whether the broker has shut down and closed its ports, although its process has not ended yet.
-    pub fn is_exiting(&self) -> bool {
-        self.is_exiting
+    /// Returns whether the port of a channel is closed because the broker is shutting down.
+    pub fn refuses(&self, channel: Channel) -> bool {
+        self.is_exiting || (self.is_closing && self.serves(channel))
     }
 
     /// Takes an input that needs a network thread or a replica fetcher thread. Returns any other input, which the
@@ -292,6 +307,10 @@ impl Server {
                 self.on_readable(connection, item);
             }
             (&Work::Response { connection, .. }, Some(Channel::Fetcher(_))) => {
+                self.on_fetched(connection, item)
+            }
+            // The loss of a connection must not overtake a response that has arrived on it.
+            (&Work::Lost(connection), _) if self.incoming.is_fetcher_busy(connection) => {
                 self.on_fetched(connection, item)
             }
             (_, Some(Channel::Raft)) => {

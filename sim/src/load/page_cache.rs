@@ -5,6 +5,8 @@
 //!
 //! This module decides only how long reads and writes take. Which data survives a power failure is decided by
 //! [`crate::disk`].
+//!
+//! Left out: deleting or truncating a segment does not free its pages. They are evicted like any others.
 
 use kafka::time::Time;
 use std::collections::BTreeMap;
@@ -115,6 +117,12 @@ impl PageCache {
         let bytes = self.dirty.remove(&file).map_or(0, |dirty| dirty.bytes);
         self.dirty_bytes -= bytes;
         bytes
+    }
+
+    /// Marks the files as written to the disk for which `is_written` accepts the time at which they became dirty.
+    pub fn forget_dirty(&mut self, is_written: impl Fn(Time) -> bool) {
+        self.dirty.retain(|_, dirty| !is_written(dirty.since));
+        self.dirty_bytes = self.dirty.values().map(|dirty| dirty.bytes).sum();
     }
 
     /// Returns the file that has been dirty for the longest time, and the time at which it became dirty.

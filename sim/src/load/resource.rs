@@ -85,19 +85,25 @@ impl<W: Copy + Ord> Resource<W> {
     }
 
     pub fn usage(&self, now: Time) -> ResourceUsage {
-        let (elapsed, jobs) = (now.since(self.updated).0, self.jobs.len() as u64);
+        let (elapsed, jobs) = (self.working_time(now), self.jobs.len() as u64);
         ResourceUsage {
             busy: self.usage.busy + Micros(elapsed * jobs.min(self.units)),
-            capacity: self.usage.capacity + Micros(elapsed * self.units),
+            capacity: self.usage.capacity + Micros(now.since(self.updated).0 * self.units),
             waited: self.usage.waited + Micros(elapsed * jobs.saturating_sub(self.units)),
         }
     }
 
+    /// Returns for how many microseconds the jobs have advanced since `updated`. They stop when one of them has
+    /// finished and is not taken, which happens while the process is paused.
+    fn working_time(&self, now: Time) -> u64 {
+        now.min(self.next_finish()).since(self.updated).0
+    }
+
     fn advance(&mut self, now: Time) {
-        let (elapsed, jobs) = (now.since(self.updated).0, self.jobs.len() as u64);
-        if elapsed == 0 {
+        if now == self.updated {
             return;
         }
+        let (elapsed, jobs) = (self.working_time(now), self.jobs.len() as u64);
         self.usage = self.usage(now);
         self.progress += (elapsed * NANOS_PER_MICRO * jobs.min(self.units)).checked_div(jobs).unwrap_or(0);
         self.updated = now;

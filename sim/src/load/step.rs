@@ -11,7 +11,12 @@
 //!
 //! A change of a partition's leader or ISR takes effect in its step. The partition's log is then locked until the
 //! broker has spent the CPU time for all the changes of that step.
+//!
+//! Left out: logs are loaded and closed in one step, before their time passes. A kill or a power failure during that
+//! time therefore does not interrupt a recovery or a flush. Kafka's KRaft controller and ZooKeeper client keep running
+//! meanwhile; here they wait too.
 
+use super::acceptor::Acceptor;
 use super::call::{Outgoing, response_size};
 use super::resource::to_micros;
 use super::storage::DiskWork;
@@ -29,7 +34,7 @@ use kafka::time::{Micros, Time};
 pub(crate) struct Step<'a> {
     pub event: EventId,
     /// The broker after the step.
-    pub broker: &'a Broker,
+    pub broker: &'a mut Broker,
     /// The step's effects. The server removes those that it performs later.
     pub effects: &'a mut Vec<Effect>,
     pub accesses: Vec<Access>,
@@ -68,20 +73,27 @@ impl Server {
         let mut delays = Delays { blocks: BETWEEN_STEPS, leaves: BETWEEN_STEPS };
         if is_loading {
             delays.blocks = BETWEEN_STEPS + self.loading_time(&step, std::mem::take(&mut disk));
+            step.broker.allow_for_loading(delays.blocks);
             self.delay_exit(step.effects, now + delays.blocks);
-            if !self.is_exiting {
-                delays.leaves = delays.blocks;
+            if step.broker.is_closing() && !std::mem::replace(&mut self.is_closing, true) {
+                // Kafka closes its connections before it flushes and closes the logs.
+                let connections = std::mem::take(&mut self.peers).into_keys();
+                step.effects.extend(connections.map(|connection| Effect::HangUp { connection }));
+                self.acceptor = Acceptor::default();
             }
         } else if matches!(thread, Thread::Raft | Thread::Handler { changes_partitions: true, .. }) {
             self.change_partitions(step.changed);
         }
-        self.leave_cold_read_to_network_thread(&mut disk, &responses);
+        if matches!(thread, Thread::Handler { .. }) {
+            self.leave_cold_read_to_network_thread(&mut disk, &responses);
+        }
         let disk_nanos = disk.write.saturating_add(disk.read);
         if matches!(thread, Thread::Fetcher(_) | Thread::Raft) {
             delays.leaves = delays.leaves + self.disk.estimate(disk_nanos);
         }
         match thread {
             Thread::Handler { handler, .. } => {
+                self.count_idle_partitions(handler, step.broker);
                 self.after_handler_step(handler, disk, step.changed, std::mem::take(&mut responses));
             }
             Thread::Fetcher(id) if disk_nanos == 0 => self.on_fetcher_ready(id),
@@ -137,7 +149,7 @@ impl Server {
     fn leave_cold_read_to_network_thread(&mut self, disk: &mut DiskWork, responses: &[ConnectionId]) {
         let size = |id: &ConnectionId| {
             let call = self.peers.get(id)?.call.as_ref().filter(|call| call.api == Some(ApiKey::Fetch))?;
-            Some((call.response_size.bytes, *id))
+            (call.response_size.records > 0).then_some((call.response_size.bytes, *id))
         };
         if disk.read > 0
             && let Some((_, id)) = responses.iter().filter_map(size).max()
@@ -162,7 +174,7 @@ impl Server {
         let took = to_micros(cpu.saturating_add(read).saturating_add(disk.write));
         if disk.opened > 0 {
             self.report(BrokerNote::LogsLoaded { segments: disk.opened, recovered_bytes: recovered, took });
-        } else if segments > 0 {
+        } else if segments > 0 && step.broker.is_closing() {
             self.report(BrokerNote::LogsClosed { took });
         }
         took
@@ -174,8 +186,6 @@ impl Server {
             effects.iter().position(|effect| matches!(effect, Effect::Exit(ExitReason::ShutDown)))
         {
             effects.truncate(index);
-            // Kafka closes its connections before it flushes and closes the logs.
-            effects.extend(self.peers.keys().map(|connection| Effect::HangUp { connection: *connection }));
             self.is_exiting = true;
             self.timers.insert((until, Timer::Exit));
         }

@@ -101,7 +101,8 @@ pub(crate) struct RequestTimes {
     pub client: NodeId,
     /// Whether the request is a Fetch request of a follower.
     pub is_from_follower: bool,
-    /// The time from the request's arrival until a network thread had read it. `TotalTimeMs` does not include it.
+    /// The time until a network thread had read the request, from its arrival or from the previous response on its
+    /// connection. `TotalTimeMs` does not include it.
     pub unread: Micros,
     /// `RequestQueueTimeMs`.
     pub request_queue: Micros,

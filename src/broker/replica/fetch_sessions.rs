@@ -284,6 +284,11 @@ impl FetchSessions {
         }
     }
 
+    /// Returns the number of partitions in a fetch session.
+    pub(in crate::broker) fn size_of(&self, id: i32) -> Option<usize> {
+        Some(self.sessions.get(&id)?.partitions.len())
+    }
+
     fn end(&mut self, id: i32) {
         let Some(session) = self.sessions.remove(&id) else { return };
         debug_assert!(

@@ -179,6 +179,13 @@ impl KRaftControl {
         self.lifecycle.phase == Phase::ShuttingDown
     }
 
+    /// Gives the broker more time to register, unless it has registered already.
+    pub(in crate::broker) fn postpone_registration_timeout(&mut self, time: Micros) {
+        if self.lifecycle.must_register_by != Time::NEVER {
+            self.lifecycle.must_register_by += time;
+        }
+    }
+
     /// Loads the logs, starts the Raft client, and schedules the registration.
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.previous_epoch = clean_stop::read(&data.config.log_dirs.paths, &mut *env.disk);
