@@ -7,6 +7,7 @@ import { Overview } from "./overview.js";
 import { lanesOf, rowsOf } from "./rows.js";
 import { Timeline } from "./timeline.js";
 import { ending, groups, ledTo, metrics, why } from "./aside.js";
+import { charts } from "./charts.js";
 import { beside, called, comparison } from "./beside.js";
 
 /** @typedef {import("./rows.js").Row} Row */
@@ -228,6 +229,7 @@ class Page {
       this.other && beside(run, this.other, now.event, before, this.partition, meant),
       why(run, now.place, causes, (index) => this.go(rows.find((row) => row.place === index))),
       groups(run, now.event),
+      charts(run, now.event),
       metrics(run, now.event, fault ?? null, this.allMetrics, (all) => {
         this.allMetrics = all;
         this.show();

@@ -14,6 +14,7 @@
 /** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: object }} Told */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
+/** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
 /** @typedef {{ group: string, partitions: string[] }} Owns */
 /**
  * @typedef {object} Trace
@@ -29,6 +30,7 @@
  * @property {Partition[]} partitions
  * @property {{ node: number, owns: Changes<Owns | null> }[]} owners
  * @property {Record<string, Record<string, Changes<number | null>>>} metrics
+ * @property {Charts | null} [charts]
  * @property {Fault[]} faults
  * @property {string[]} words
  * @property {Message[]} messages

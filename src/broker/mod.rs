@@ -297,6 +297,17 @@ impl Broker {
         self.data.replicas.cleaner.dead_threads
     }
 
+    /// Returns the metric `max-dirty-percent`: the highest dirty ratio that the log cleaner found when it last looked
+    /// for a log to clean. Returns `None` if the cleaner is disabled.
+    pub fn max_dirty_percent(&self) -> Option<u64> {
+        self.data.replicas.max_dirty_percent()
+    }
+
+    /// Returns the time at which the log cleaner last looked for a log to clean, or `None` if the cleaner is disabled.
+    pub fn last_cleaner_run(&self, now: Time) -> Option<Time> {
+        self.data.replicas.last_cleaner_run(now)
+    }
+
     /// Returns whether the broker has dropped its replica of a partition, or has not created it, because of a failed
     /// log directory.
     pub fn is_replica_offline(&self, partition: TopicPartition) -> bool {

@@ -139,6 +139,7 @@ A scenario file refers to the schema by a relative path in its first line: `\"$s
   trial run replication/min-isr --set min.insync.replicas=1
   trial run truncation/high-watermark --set broker-1.log.flush.interval.messages=1
   trial run replication/slow-follower --metrics
+  trial run replication/slow-follower --chart UnderReplicatedPartitions,BytesInPerSec
   trial run replication/slow-follower --timings
   trial run truncation/high-watermark --seeds 0..1000 --format json
   trial run scenarios
@@ -169,9 +170,14 @@ pub struct Run {
     /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Collect broker and client metrics, and print them at the end under their Kafka names.
+    /// Collect broker and client metrics, and print them at the end under their Kafka names. If the scenario has a
+    /// `machines` step, also chart the load of the brokers over time.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
+    /// Chart these metrics over time. Takes the names that `--metrics` prints, separated by commas. A name without its
+    /// attribute, such as `BytesInPerSec`, charts the rate or the mean within each interval.
+    #[arg(long, value_name = "METRIC", value_delimiter = ',', conflicts_with_all = ["seeds", "timings"])]
+    pub chart: Vec<String>,
     /// Print a performance profile instead of the run's events. The profile shows the real time spent for each node
     /// type and message, in property checks, and in the simulated network.
     #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]

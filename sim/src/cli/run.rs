@@ -8,14 +8,16 @@ use super::out::Out;
 use super::{Outcome, jobs, seeds, timings};
 use crate::builtin;
 use crate::metrics;
+use crate::metrics::history::{chart_names, default_charts};
 use crate::scenario::compare::{differences, fits};
+use crate::scenario::condition::needs_machines;
 use crate::scenario::eras;
 use crate::scenario::file::Verdict;
 use crate::scenario::given::Given;
 use crate::scenario::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::report::{self, ELSEWHERE};
-use crate::scenario::run::{Aborted, RunResult, first_era, run as run_trial, run_measured, seed_of};
+use crate::scenario::run::{Aborted, RunResult, first_era, run as run_trial, run_charted, seed_of};
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::what_if;
 use crate::trace::Zoom;
@@ -35,6 +37,11 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
         return timings::run(arguments, &all, out);
     }
     let is_one = all.len() == 1 && arguments.seeds.is_none() && arguments.format == Format::Text;
+    if !arguments.chart.is_empty() && !is_one && arguments.format == Format::Text {
+        return Err(Problem::new("`--chart` draws the run of one scenario file, but several were given")
+            .help("give one file, or add `--format json`"));
+    }
+    all.iter().try_for_each(|ready| check_charts(&arguments.chart, ready))?;
     let disks = arguments.disks.as_deref().map(|folder| Disks::prepare(folder, !is_one, out)).transpose()?;
     let disks = disks.as_ref();
     if let Some(seeds) = &arguments.seeds {
@@ -44,6 +51,38 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
         [one] if is_one => story(arguments, one, disks, out),
         many => list(arguments, many, disks, out),
     }
+}
+
+/// Checks that a scenario can have each metric that `--chart` names.
+fn check_charts(charts: &[String], ready: &ValidScenario) -> Result<(), Problem> {
+    let known = chart_names(ready.names.has_machines());
+    match charts.iter().find(|name| !known.contains(name.as_str())) {
+        None => Ok(()),
+        Some(name) if chart_names(true).contains(name.as_str()) => Err(needs_machines(name)),
+        Some(name) => {
+            let problem = Problem::new(format!("`--chart` names the unknown metric `{name}`"));
+            Err(problem.near_or_list(name, known.iter().copied()))
+        }
+    }
+}
+
+/// Runs a scenario, and collects the metrics that `--metrics` and `--chart` ask for.
+fn run_as_asked(
+    arguments: &Run,
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    record: bool,
+) -> Result<RunResult, Box<Aborted>> {
+    if arguments.chart.is_empty() {
+        return match arguments.metrics {
+            true => run_charted(ready, era, seed, record, default_charts(ready.names.has_machines())),
+            false => run_trial(ready, era, seed, record),
+        };
+    }
+    let mut known = chart_names(true);
+    let charts: Vec<&str> = arguments.chart.iter().filter_map(|name| known.take(name.as_str())).collect();
+    run_charted(ready, era, seed, record, &charts)
 }
 
 /// Reads and validates all files, including those in directories.
@@ -178,8 +217,7 @@ fn story(
     out: &mut Out,
 ) -> Result<Outcome, Problem> {
     let (era, seed) = (first_era(ready), seed_of(ready, arguments.which.seed));
-    let run = if arguments.metrics { run_measured } else { run_trial };
-    let result = match run(ready, era, seed, true) {
+    let result = match run_as_asked(arguments, ready, era, seed, true) {
         Ok(result) => result,
         Err(aborted) => return Err(report_abort(arguments, ready, *aborted, out)),
     };
@@ -243,6 +281,7 @@ fn story(
     if arguments.metrics {
         out.text(&metrics::report::text(&result.world));
     }
+    out.text(&metrics::report::charts(&result.world));
     out.line(&format!("\n{}", hash_line(ready, &result)));
     Ok(outcome)
 }
@@ -336,11 +375,11 @@ fn list(
             let (ready, era) = jobs[index];
             let zoom = arguments.zoom.filter(|_| arguments.format == Format::Json);
             let record = zoom.is_some() || !ready.scenario().sees.is_empty();
-            let run = if arguments.metrics { run_measured } else { run_trial };
-            let result = match run(ready, era, seed_of(ready, arguments.which.seed), record) {
-                Ok(result) => result,
-                Err(aborted) => return Err(Box::new((aborted.to_string(), Problem::from(aborted)))),
-            };
+            let result =
+                match run_as_asked(arguments, ready, era, seed_of(ready, arguments.which.seed), record) {
+                    Ok(result) => result,
+                    Err(aborted) => return Err(Box::new((aborted.to_string(), Problem::from(aborted)))),
+                };
             let written = disks.map_or(Ok(()), |disks| disks.write(ready, era, result.seed, &result.world));
             written.map_err(|problem| Box::new((problem.what.clone(), problem)))?;
             let wanted = demanded(arguments, ready, era);

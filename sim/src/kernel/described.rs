@@ -45,6 +45,7 @@ impl World {
                 server.adopt(connection.id, self.client(connection.opener, connection.channel), now);
             }
             self.kernel.machines[usize::from(node.0)].server = Some(Box::new(server));
+            self.metrics.add_machine(node, now);
             self.kernel.has_described_machines = true;
         }
         self.reschedule(node);

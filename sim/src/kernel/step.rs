@@ -44,6 +44,7 @@ impl World {
             let first = turn.min(arrival).min(planned);
             if first.at > until || first.at == Time::NEVER {
                 if until != Time::NEVER {
+                    self.sample_metrics(until);
                     self.nodes.now = self.nodes.now.max(until);
                 }
                 self.kernel.turns_to(Chore::Scenario);
@@ -54,13 +55,15 @@ impl World {
                 "virtual time would move backwards from {:?} to {first:?}",
                 self.nodes.now
             );
+            self.sample_metrics(first.at);
             self.nodes.now = first.at;
             let acted = if first == turn {
                 self.take_turn(NodeId(node as u16))
             } else if first == arrival {
                 self.take_pending()
             } else {
-                let (node, command) = scheduler.calendar.pop().expect("a scheduled command is due");
+                let (node, command) =
+                    self.kernel.scheduler.calendar.pop().expect("a scheduled command is due");
                 self.give(node, EventId::default(), Work::Command(Box::new(command)))
             };
             if acted.is_some() {

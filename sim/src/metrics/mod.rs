@@ -7,20 +7,23 @@
 //!
 //! Client rates and averages cover the last two sample windows ([`sampled`]). `-total` metrics count from the start of
 //! the process, and so do the brokers' meters. The name of a meter includes the JMX attribute, as in
-//! `IsrShrinksPerSec.Count` and `IsrShrinksPerSec.MeanRate`.
+//! `IsrShrinksPerSec.Count` and `IsrShrinksPerSec.OneMinuteRate`. A tag comes before the attribute, as in
+//! `TotalTimeMs.Produce.Mean`.
 
-mod load;
+mod broker;
+pub(crate) mod histogram;
+pub(crate) mod history;
+pub(crate) mod load;
+mod meter;
 pub mod quorum;
 pub mod report;
 pub mod sampled;
 
 use crate::checkers::ledger::Ledger;
+use crate::load::Usage;
 use crate::world::facts::{Fact, LifeEvent, MessageEvent};
 use crate::world::nodes::{Nodes, Process};
-use kafka::broker::Broker;
-use kafka::broker::view::Role;
 use kafka::command::Delivery;
-use kafka::group::metadata::GroupState;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::unpacked;
@@ -28,7 +31,9 @@ use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::note::{ClientNote, Note, ReplicaNote};
 use kafka::time::{Micros, Time};
+use load::of_machines;
 use sampled::Sampled;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
@@ -70,10 +75,11 @@ pub const OF_CONSUMERS: &[&str] = &[
     "time-between-poll-avg",
     "time-between-poll-max",
 ];
-/// Names of a broker's metrics.
+/// Names of the metrics that every broker has. A broker whose machine is described has more.
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
+    "UnderMinIsrPartitionCount",
     // Kafka reports `LastStableOffsetLag` per partition. Here it is the maximum over the partitions that the broker
     // leads.
     "LastStableOffsetLag",
@@ -82,21 +88,39 @@ pub const OF_BROKERS: &[&str] = &[
     "OpenTransactions",
     "IsrShrinksPerSec.Count",
     "IsrShrinksPerSec.MeanRate",
+    "IsrShrinksPerSec.OneMinuteRate",
     "IsrExpandsPerSec.Count",
     "IsrExpandsPerSec.MeanRate",
+    "IsrExpandsPerSec.OneMinuteRate",
     "MessagesInPerSec.Count",
     "MessagesInPerSec.MeanRate",
+    "MessagesInPerSec.OneMinuteRate",
     "BytesInPerSec.Count",
     "BytesInPerSec.MeanRate",
+    "BytesInPerSec.OneMinuteRate",
     "BytesOutPerSec.Count",
     "BytesOutPerSec.MeanRate",
+    "BytesOutPerSec.OneMinuteRate",
+    "ReplicationBytesInPerSec.Count",
+    "ReplicationBytesInPerSec.MeanRate",
+    "ReplicationBytesInPerSec.OneMinuteRate",
+    "ReplicationBytesOutPerSec.Count",
+    "ReplicationBytesOutPerSec.MeanRate",
+    "ReplicationBytesOutPerSec.OneMinuteRate",
+    "PurgatorySize.Produce",
+    "PurgatorySize.Fetch",
+    "NumDelayedOperations.Produce",
+    "NumDelayedOperations.Fetch",
     "NumGroups",
     "NumGroupsStable",
     "NumOffsets",
+    "OfflineLogDirectoryCount",
     // Kafka has the log cleaner metric `uncleanable-partitions-count` from 2.1 on, and `DeadThreadCount` from 2.4 on.
     // The simulator reports both in every release, and sums the first over the broker's log directories.
     "uncleanable-partitions-count",
     "DeadThreadCount",
+    "max-dirty-percent",
+    "time-since-last-run-ms",
 ];
 
 /// Returns the names of the metrics that a process of this kind has.
@@ -173,9 +197,9 @@ struct Sensors {
     /// The client's in-flight Produce and Fetch requests, kept to measure request latency. Each entry holds the
     /// destination node, the API key and the send time.
     in_flight: Vec<(NodeId, ApiKey, Time)>,
-    /// The number of records that a producer has sent, a consumer has consumed, or a broker has appended as leader.
+    /// The number of records that a producer has sent or a consumer has consumed.
     records: Sensor,
-    /// The size in bytes of the batches that a consumer has consumed, or a broker has appended as leader.
+    /// The size in bytes of the batches that a consumer has consumed.
     bytes: Sensor,
     errors: Sensor,
     retries: Sensor,
@@ -190,10 +214,9 @@ struct Sensors {
     batch_size: Sampled,
     /// The compression ratio of each batch that a producer sent, in thousandths.
     compression: Sampled,
-    shrinks: u64,
-    expansions: u64,
-    /// The number of bytes that a broker has sent to consumers, including bytes that never arrived.
-    bytes_out: u64,
+    meters: broker::Meters,
+    /// The measurements of a broker whose machine is described.
+    machine: Option<Box<load::MachineSensors>>,
     group: MemberSensors,
     quorum: quorum::MemberSensors,
 }
@@ -295,6 +318,13 @@ pub struct Story {
     pub timed_out: u64,
 }
 
+/// The numbers of ISR changes on all brokers since the scenario's steps began.
+#[derive(Copy, Clone, Default, Debug)]
+pub(crate) struct IsrChanges {
+    pub shrinks: u64,
+    pub expansions: u64,
+}
+
 /// All metrics of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Metrics {
@@ -304,6 +334,14 @@ pub struct Metrics {
     brokers: Vec<NodeId>,
     /// The totals for all clients over the whole scenario.
     pub story: Story,
+    pub(crate) isr_changes: IsrChanges,
+    /// The totals of each broker whose machine is described.
+    machines: BTreeMap<NodeId, load::Totals>,
+    /// The metrics that are recorded over time, if any.
+    history: Option<Box<history::History>>,
+    next_machine_sample: Option<Time>,
+    /// The time of the next sample of the machines or of `history`, whichever is earlier.
+    next_sample: Option<Time>,
 }
 
 impl Metrics {
@@ -323,6 +361,8 @@ impl Metrics {
     /// begin.
     pub fn begin(&mut self, at: Time) {
         self.story.began = at;
+        self.isr_changes = IsrChanges::default();
+        self.begin_history(at);
     }
 
     /// Updates a node's metrics with something that has happened on that node. For example, the node sent a request or
@@ -350,13 +390,12 @@ impl Metrics {
             Fact::Response { to, response, event: MessageEvent::Arrived } => {
                 self.on_response(at, *to, node, response)
             }
-            // `BytesOutPerSec` counts only the bytes sent to consumers. Kafka counts the bytes sent to followers in a
-            // separate metric.
-            Fact::Response { to, response: Response::Fetch(fetch), event: MessageEvent::Sent }
-                if !self.brokers.contains(to) =>
-            {
+            Fact::Response { to, response: Response::Fetch(fetch), event: MessageEvent::Sent } => {
                 let records = fetch.partitions.iter().flat_map(|fetched| &fetched.records);
-                sensors.bytes_out += records.map(RecordBatch::size).sum::<u64>() + fetch.cut_off;
+                let bytes = records.map(RecordBatch::size).sum::<u64>() + fetch.cut_off;
+                let broker::Meters { bytes_out, replication_out, .. } = &mut sensors.meters;
+                let meter = if self.brokers.contains(to) { replication_out } else { bytes_out };
+                meter.mark(bytes, sensors.started, at);
             }
             Fact::Delivery(delivery) => self.on_delivery(at, node, delivery, ledger),
             Fact::Note(note) => self.on_note(at, node, note, ledger),
@@ -431,26 +470,86 @@ impl Metrics {
             Note::Client(ClientNote::Polls) => sensors.group.on_poll_start(at),
             Note::Client(ClientNote::PollReturned { .. }) => sensors.group.on_poll_end(at),
             Note::Replica(_, ReplicaNote::AppendedAsLeader { records, .. }) => {
-                sensors.records.total += records.count();
-                sensors.bytes.total += records.size();
+                sensors.meters.messages_in.mark(records.count(), sensors.started, at);
+                sensors.meters.bytes_in.mark(records.size(), sensors.started, at);
             }
-            Note::Replica(_, ReplicaNote::IsrShrunk { .. }) => sensors.shrinks += 1,
-            Note::Replica(_, ReplicaNote::IsrExpanded { .. }) => sensors.expansions += 1,
+            Note::Replica(_, ReplicaNote::AppendedAsFollower { batches, .. }) => {
+                let bytes = batches.iter().map(RecordBatch::size).sum();
+                sensors.meters.replication_in.mark(bytes, sensors.started, at);
+            }
+            Note::Replica(_, ReplicaNote::IsrShrunk { .. }) => {
+                sensors.meters.shrinks.mark(1, sensors.started, at);
+                self.isr_changes.shrinks += 1;
+            }
+            Note::Replica(_, ReplicaNote::IsrExpanded { .. }) => {
+                sensors.meters.expansions.mark(1, sensors.started, at);
+                self.isr_changes.expansions += 1;
+            }
             _ => {}
         }
     }
 
-    /// Returns one metric of a running process, or `None` if the process has no metric with that name.
+    /// Returns the time at which [`Metrics::sample`] must be called next, if at all.
+    #[inline]
+    pub(crate) fn next_sample(&self) -> Option<Time> {
+        self.next_sample
+    }
+
+    /// Takes the samples that are due. `usage` returns the current usage of a broker whose machine is described.
+    pub(crate) fn sample(&mut self, nodes: &Nodes, usage: &dyn Fn(NodeId) -> Option<Usage>) {
+        self.sample_machines(nodes.now, usage);
+        self.sample_history(nodes, usage);
+        self.schedule_sample();
+    }
+
+    fn schedule_sample(&mut self) {
+        let of_history = self.history.as_ref().and_then(|history| history.next_sample);
+        self.next_sample = self.next_machine_sample.into_iter().chain(of_history).min();
+    }
+
+    /// Returns the names of a node's metrics, including those of a described machine.
+    pub(crate) fn names(&self, nodes: &Nodes, node: NodeId) -> Vec<&'static str> {
+        let mut names = names_of(&nodes.slot(node).process);
+        if self.machines.contains_key(&node) {
+            names.extend(of_machines());
+        }
+        names
+    }
+
+    /// Returns one metric of a running process, or `None` if the process has no metric with that name. The queue sizes
+    /// and idle percentages of a broker are those of the latest sample, which is at most 100 ms old.
     pub fn of(&self, nodes: &Nodes, node: NodeId, name: &str) -> Option<Value> {
+        let machine = self.nodes.get(usize::from(node.0))?.machine.as_ref();
+        self.read(nodes, node, name, machine.and_then(|machine| machine.usage.as_ref()))
+    }
+
+    /// Returns one metric as [`Metrics::of`] does, given the usage of the node's machine.
+    pub(crate) fn read(
+        &self,
+        nodes: &Nodes,
+        node: NodeId,
+        name: &str,
+        usage: Option<&Usage>,
+    ) -> Option<Value> {
         let sensors = self.nodes.get(usize::from(node.0))?;
         let (slot, now) = (nodes.slot(node), nodes.now);
         if !names_of(&slot.process).contains(&name) {
-            return None;
+            if !self.machines.contains_key(&node) || of_machines().all(|known| known != name) {
+                return None;
+            }
+            nodes.broker(node)?;
+            let Some(usage) = usage else { return Some(Value(None)) };
+            let uptime = now.since(sensors.started);
+            return Some(match &sensors.machine {
+                Some(machine) => machine.value(usage, uptime, name),
+                None => load::MachineSensors::default().value(usage, uptime, name),
+            });
         }
         if let Process::Broker(_) = &*slot.process {
             let broker = nodes.broker(node)?;
             let of_reader = quorum::of_reader(broker, name);
-            return of_reader.or_else(|| Some(Value(Some(of_broker(broker, sensors, now, name)))));
+            return of_reader
+                .or_else(|| Some(broker::value(broker, &sensors.meters, sensors.started, now, name)));
         }
         if let Process::Controller(_) = &*slot.process {
             return Some(quorum::of_controller(nodes.quorum_controller(node)?, &sensors.quorum, now, name));
@@ -502,44 +601,4 @@ fn records_within(batch: &RecordBatch, offsets: Range<Offset>) -> u64 {
         return u64::try_from(end.min(offsets.end) - first.max(offsets.start)).unwrap_or(0);
     }
     batch.records().map_while(Result::ok).filter(|record| offsets.contains(&record.offset)).count() as u64
-}
-
-fn of_broker(broker: &Broker, sensors: &Sensors, now: Time, name: &str) -> u64 {
-    let led = || {
-        let all = broker.partitions().into_iter().filter_map(|partition| broker.replica(partition));
-        all.filter(|view| view.role == Role::Leader)
-    };
-    let (what, attribute) = name.split_once('.').unwrap_or((name, "Value"));
-    let counted = match what {
-        "ActiveControllerCount" => u64::from(broker.controller_epoch().is_some()),
-        "UnderReplicatedPartitions" => {
-            led().filter(|view| view.isr.len() <= view.followers.len()).count() as u64
-        }
-        "LastStableOffsetLag" => {
-            let lags =
-                led().map(|view| view.high_watermark - view.log.last_stable_offset(view.high_watermark));
-            lags.max().unwrap_or(0) as u64
-        }
-        "OpenTransactions" => led().map(|view| view.log.open_transactions().count() as u64).sum(),
-        "IsrShrinksPerSec" => sensors.shrinks,
-        "IsrExpandsPerSec" => sensors.expansions,
-        "MessagesInPerSec" => sensors.records.total,
-        "BytesInPerSec" => sensors.bytes.total,
-        "BytesOutPerSec" => sensors.bytes_out,
-        "NumGroups" => broker.groups().groups().count() as u64,
-        "NumGroupsStable" => {
-            broker.groups().groups().filter(|group| group.state == GroupState::Stable).count() as u64
-        }
-        "NumOffsets" => broker.groups().groups().map(|group| group.offsets.len() as u64).sum(),
-        "uncleanable-partitions-count" => {
-            broker.partitions().into_iter().filter(|partition| broker.is_uncleanable(*partition)).count()
-                as u64
-        }
-        "DeadThreadCount" => u64::from(broker.dead_cleaner_threads()),
-        other => unreachable!("metric {other} is listed but not implemented"),
-    };
-    match attribute {
-        "MeanRate" => (counted * 1_000_000_000).checked_div(now.since(sensors.started).0).unwrap_or(0),
-        _ => counted * 1000,
-    }
 }

@@ -1,10 +1,13 @@
-//! Formats the metrics at the end of a run: as one table for each kind of process, or as JSON.
+//! Formats the metrics of a run as text or JSON: their values at the end, and charts of their values over time.
 
-use super::{Metrics, Value, names_of};
+use super::history::History;
+use super::{Metrics, Value};
 use crate::trace::layout::table;
+use crate::trace::sparkline::sparkline;
 use crate::world::World;
 use kafka::ids::NodeId;
-use serde_json::{Map, Value as Json};
+use kafka::time::Time;
+use serde_json::{Map, Value as Json, json};
 
 /// The maximum number of processes that one table of metrics shows side by side.
 const SIDE_BY_SIDE: usize = 6;
@@ -18,19 +21,37 @@ impl Metrics {
         let nodes = &world.nodes;
         let of_node = |index: usize| {
             let (node, slot) = (NodeId(index as u16), &nodes.slots[index]);
-            let named = names_of(&slot.process)
+            let usage = world.usage(node);
+            let named = self
+                .names(nodes, node)
                 .into_iter()
-                .filter_map(|name| Some((name, self.of(nodes, node, name)?)));
+                .filter_map(|name| Some((name, self.read(nodes, node, name, usage.as_ref())?)));
             (slot.name.to_string(), named.collect::<Vec<_>>())
         };
         (0..nodes.slots.len()).map(of_node).filter(|(_, metrics)| !metrics.is_empty()).collect()
     }
 }
 
-/// Formats the metrics as tables, with processes of the same kind side by side.
+/// The JMX attributes of a histogram, in the order in which its metrics are listed.
+const ATTRIBUTES: [&str; 4] = ["Mean", "50thPercentile", "99thPercentile", "Max"];
+
+/// Formats the metrics as tables, with processes of the same kind side by side. Histograms have a table of their own,
+/// with a column for each attribute.
 pub fn text(world: &World) -> String {
-    let all = world.metrics.all(world);
-    let is_like = |one: &OfProcess, other: &OfProcess| one.1[0].0 == other.1[0].0;
+    let mut all = world.metrics.all(world);
+    let mut histograms = Vec::new();
+    for (process, metrics) in &mut all {
+        let is_of_histogram =
+            |name: &str| name.rsplit_once('.').is_some_and(|(_, last)| ATTRIBUTES.contains(&last));
+        let own: Vec<_> = metrics.extract_if(.., |(name, _)| is_of_histogram(name)).collect();
+        for attributes in own.chunks(ATTRIBUTES.len()).filter(|attributes| attributes[0].1.0.is_some()) {
+            let mut row = vec![process.clone(), attributes[0].0.trim_end_matches(".Mean").to_owned()];
+            row.extend(attributes.iter().map(|(_, value)| value.to_string()));
+            histograms.push(row);
+        }
+    }
+    let is_like =
+        |one: &OfProcess, other: &OfProcess| one.1[0].0 == other.1[0].0 && one.1.len() == other.1.len();
     let mut text = String::new();
     for alike in all.chunk_by(is_like).flat_map(|alike| alike.chunks(SIDE_BY_SIDE)) {
         let heads = alike.iter().map(|(name, _)| name.clone());
@@ -41,7 +62,67 @@ pub fn text(world: &World) -> String {
         }));
         text += &format!("\n{}", table(&rows, &[]));
     }
+    if !histograms.is_empty() {
+        histograms.insert(
+            0,
+            ["broker", "histogram"].iter().chain(&ATTRIBUTES).map(|head| (*head).to_owned()).collect(),
+        );
+        text += &format!("\n{}", table(&histograms, &[]));
+    }
     text
+}
+
+/// Draws the metrics that were recorded over time, with one line for each process. The lines of a metric share one
+/// scale, which starts at 0. Returns an empty string if no metric was recorded.
+pub(crate) fn charts(world: &World) -> String {
+    let Some(history) = world.metrics.history() else { return String::new() };
+    let millis = history.interval.millis();
+    let mut text =
+        format!("\nMetrics over time. Each bar is the mean over {millis} ms. A gap has no value.\n");
+    for name in &history.names {
+        let series = history.of(name);
+        let Some(top) = series.iter().flat_map(|(_, points)| points.iter().flatten().copied()).max() else {
+            text += &format!("\n{name}: no process reported a value\n");
+            continue;
+        };
+        let top = if name.contains("AvgIdlePercent") { 1000 } else { top };
+        let row = |(node, points): &(NodeId, Vec<Option<u64>>)| {
+            let values = points.iter().flatten().copied();
+            let (min, max) = (Value(values.clone().min()), Value(values.max()));
+            let process = format!("  {}", world.nodes.name(*node));
+            vec![process, sparkline(points, top), format!("min {min}"), format!("max {max}")]
+        };
+        let mut rows: Vec<Vec<String>> = series.iter().map(row).collect();
+        rows.push(vec![String::new(), time_axis(history)]);
+        text += &format!("\n{name}\n{}", table(&rows, &[]));
+    }
+    text
+}
+
+/// Returns the line below a chart, with the times of the chart's start and end.
+fn time_axis(history: &History) -> String {
+    let seconds = |at: Time| format!("{} s", Value(Some(at.millis())));
+    let (start, end) = (seconds(history.began), seconds(history.sampled));
+    let line = "─".repeat(history.points().saturating_sub(start.len() + end.len() + 2).max(1));
+    format!("{start} {line} {end}")
+}
+
+/// Returns the metrics that were recorded over time as JSON, or `None` if no metric was recorded. A point without a
+/// value is `null`.
+pub(crate) fn charts_json(world: &World) -> Option<Json> {
+    let history = world.metrics.history()?;
+    let number = |point: Option<u64>| Value(point).to_string().parse().map_or(Json::Null, Json::Number);
+    let chart = |name: &&str| {
+        let series = history.of(name).into_iter().map(|(node, points)| {
+            (world.nodes.name(node).to_owned(), points.into_iter().map(number).collect::<Json>())
+        });
+        json!({ "name": name, "points": series.collect::<Map<String, Json>>() })
+    };
+    Some(json!({
+        "begins_us": history.began.0,
+        "interval_us": history.interval.0,
+        "metrics": history.names.iter().map(chart).collect::<Vec<_>>(),
+    }))
 }
 
 /// Returns the metrics as JSON, by process and name, with `null` where there was nothing to measure. Returns `None` if

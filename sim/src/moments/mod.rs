@@ -16,7 +16,7 @@ mod messages;
 pub use logs::{Cell, Log};
 pub use messages::{Fate, Message, Messages};
 
-use crate::metrics::{Metrics, Value, names_of};
+use crate::metrics::{Metrics, Value};
 use crate::trace::names::Names;
 use crate::world::facts::{EventId, Fact, LifeEvent};
 use crate::world::nodes::{Nodes, Process, Status};
@@ -339,16 +339,23 @@ impl Moments {
     }
 
     fn measure(&mut self, event: EventId, scene: Scene<'_>) {
-        for (index, slot) in scene.nodes.slots.iter().enumerate() {
+        for index in 0..scene.nodes.slots.len() {
             let node = NodeId(index as u16);
-            // Skip the `MeanRate` metrics. They change at every sample, and give no more information than the counts
-            // from which they are computed.
-            for name in names_of(&slot.process).into_iter().filter(|name| !name.ends_with(".MeanRate")) {
+            for name in scene.metrics.names(scene.nodes, node).into_iter().filter(|name| is_in_timeline(name))
+            {
                 let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
                 self.metrics.entry((node, name)).or_default().set(event, value);
             }
         }
     }
+}
+
+/// Returns whether the timeline records a metric. It omits the metrics that change merely because time passes, and keeps
+/// only the 99th percentile of each histogram.
+fn is_in_timeline(name: &str) -> bool {
+    let omitted =
+        ["PerSec.OneMinuteRate", ".MeanRate", "time-since-last-run-ms", ".Mean", ".50thPercentile", ".Max"];
+    !omitted.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Returns whether a partition belongs to a topic of the scenario, and not to one of Kafka's internal topics.

@@ -29,6 +29,7 @@ mod quorum_lines;
 pub mod recorder;
 mod repeats;
 pub mod replicas;
+pub(crate) mod sparkline;
 pub mod story;
 mod tables;
 #[cfg(test)]

@@ -10,7 +10,7 @@ const PAGE: &str = include_str!("../../page/page.html");
 const STYLE: &str = include_str!("../../page/style.css");
 
 /// The JavaScript modules, each after the modules that it imports.
-const MODULES: [&str; 9] = [
+const MODULES: [&str; 10] = [
     include_str!("../../page/run.js"),
     include_str!("../../page/dom.js"),
     include_str!("../../page/logs.js"),
@@ -19,6 +19,7 @@ const MODULES: [&str; 9] = [
     include_str!("../../page/timeline.js"),
     include_str!("../../page/aside.js"),
     include_str!("../../page/beside.js"),
+    include_str!("../../page/charts.js"),
     include_str!("../../page/main.js"),
 ];
 

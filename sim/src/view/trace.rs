@@ -83,6 +83,7 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
         "partitions": partitions(picture, event),
         "owners": owners.collect::<Vec<_>>(),
         "metrics": metrics,
+        "charts": crate::metrics::report::charts_json(world),
         "faults": faults(picture, event),
         "words": moments.messages.words,
         "messages": moments.messages.all.iter().map(message).collect::<Vec<_>>(),

@@ -4,6 +4,7 @@ pub mod control_plane;
 pub mod facts;
 pub mod faults;
 mod log_dirs;
+mod metrics;
 pub mod nodes;
 pub mod phases;
 pub mod spec;
@@ -226,11 +227,6 @@ impl World {
         // Metadata changes must increase the returned counter in both ZooKeeper and KRaft mode. `kernel.changes` covers
         // only ZooKeeper's metadata, so add the change counter of the KRaft metadata.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
-    }
-
-    /// Starts collecting metrics. This does not change the run hash.
-    pub fn measure(&mut self) {
-        self.metrics.keep(&self.nodes);
     }
 
     /// Enables a timeline of the cluster's state and metrics, which begins when the scenario starts. Enabling it does

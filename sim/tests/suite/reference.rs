@@ -71,7 +71,11 @@ const CONDITION_SECTIONS: &[Section] = &[
     },
     Section { heading: "Consumer groups", examples: "groups.md", starts: &["group"] },
     Section { heading: "Transactions", examples: "transactions.md", starts: &["call_result"] },
-    Section { heading: "Measurements", examples: "flow.md#conditions", starts: &["waited", "metric"] },
+    Section {
+        heading: "Measurements",
+        examples: "flow.md#conditions",
+        starts: &["waited", "metric", "metric_percent"],
+    },
     Section { heading: "Combinations", examples: "flow.md#waiting-and-triggers", starts: &["all"] },
 ];
 

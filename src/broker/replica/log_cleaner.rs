@@ -38,6 +38,10 @@ pub(in crate::broker) struct LogCleaner {
     uncleanable: BTreeSet<TopicPartition>,
     /// The number of cleaner threads that have died.
     pub dead_threads: u32,
+    /// The time at which the cleaner last looked for a log to clean.
+    last_run: Time,
+    /// The highest dirty ratio of any compacted log at that time, in percent.
+    max_dirty_percent: u64,
 }
 
 impl LogCleaner {
@@ -64,6 +68,22 @@ fn has_work_for_cleaner(replica: &Partition) -> bool {
 impl ReplicaManager {
     fn cleaner_is_running(&self) -> bool {
         self.config.cleaner.enabled && self.cleaner.dead_threads < self.config.cleaner.threads
+    }
+
+    /// Returns the highest dirty ratio that the cleaner found in its last run, or `None` if the cleaner is disabled.
+    pub(in crate::broker) fn max_dirty_percent(&self) -> Option<u64> {
+        self.config.cleaner.enabled.then_some(self.cleaner.max_dirty_percent)
+    }
+
+    /// Returns the time at which the cleaner last looked for a log to clean, or `None` if the cleaner is disabled.
+    pub(in crate::broker) fn last_cleaner_run(&self, now: Time) -> Option<Time> {
+        let mut last = self.cleaner.last_run.max(self.started);
+        if self.cleaner_is_running() && self.cleaner.current.is_none() {
+            // A cleaner without work has no timer. Kafka's cleaner runs after each backoff, so count those runs.
+            let backoff = self.config.cleaner.backoff.max(STEP);
+            last = last.max(self.started + Micros(now.since(self.started).0 / backoff.0 * backoff.0));
+        }
+        self.config.cleaner.enabled.then_some(last)
     }
 
     fn sleep_cleaner(&mut self, now: Time) {
@@ -115,6 +135,7 @@ impl ReplicaManager {
     /// (`grabFilthiestCompactedLog`).
     fn start_round(&mut self, env: &mut Env<'_>) -> Result<(), LogError> {
         let (mut candidates, mut has_reset) = (Vec::new(), false);
+        (self.cleaner.last_run, self.cleaner.max_dirty_percent) = (env.now, 0);
         for (tp, replica) in self.partitions.iter_mut() {
             if !has_work_for_cleaner(replica)
                 || self.cleaner.is_uncleanable(tp)
@@ -127,6 +148,7 @@ impl ReplicaManager {
                 has_reset = true;
             }
             let cleanable = replica.log.cleanable(replica.high_watermark, env.wall, env.disk);
+            self.cleaner.max_dirty_percent = self.cleaner.max_dirty_percent.max(cleanable.dirty_percent());
             candidates.extend(cleanable.needs_cleaning.then_some((tp, cleanable)));
         }
         if has_reset {
@@ -139,7 +161,7 @@ impl ReplicaManager {
         let replica = self.partition_mut(tp).expect("the dirtiest log is hosted");
         let to =
             replica.log.start_cleaning(&cleanable, capacity, replica.high_watermark, env.wall, env.disk)?;
-        let dirty_percent = cleanable.dirty_bytes * 100 / (cleanable.clean_bytes + cleanable.dirty_bytes);
+        let dirty_percent = cleanable.dirty_percent();
         let from = cleanable.first_dirty;
         env.note(|| Note::Replica(tp, ReplicaNote::CleaningStarted { from, to, dirty_percent }));
         Ok(())

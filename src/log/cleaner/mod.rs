@@ -50,6 +50,11 @@ pub struct Cleanable {
 }
 
 impl Cleanable {
+    /// Returns the dirty ratio in percent, rounded down. It is 0 if the log has only its active segment.
+    pub(crate) fn dirty_percent(&self) -> u64 {
+        (self.dirty_bytes * 100).checked_div(self.clean_bytes + self.dirty_bytes).unwrap_or(0)
+    }
+
     /// Compares the dirty ratios of two logs.
     pub fn compare_ratio(&self, other: &Cleanable) -> Ordering {
         let scaled = |one: &Cleanable, by: &Cleanable| {

@@ -122,6 +122,8 @@ pub struct Names {
     pub(in crate::scenario) has_quorum: bool,
     /// The name of each broker, with the paths of its log directories.
     pub(in crate::scenario) log_dirs: Vec<(String, Vec<std::sync::Arc<str>>)>,
+    /// The names of the brokers whose machine a `machines` step may describe.
+    pub(in crate::scenario) with_machine: BTreeSet<String>,
     /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,
 }
@@ -169,6 +171,11 @@ impl Names {
         }
         names.steps(&scenario.steps, &Path::default().key("steps"))?;
         Ok(names)
+    }
+
+    /// Returns whether the scenario has a `machines` step.
+    pub(crate) fn has_machines(&self) -> bool {
+        !self.with_machine.is_empty()
     }
 
     /// Returns the topic with the brokers' defaults filled in for a missing partition count or replication factor.

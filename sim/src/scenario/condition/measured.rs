@@ -3,6 +3,7 @@
 use super::{Claim, claim};
 use crate::metrics;
 use crate::metrics::Value;
+use crate::metrics::load::{IDLE_FRACTIONS, of_machines};
 use crate::scenario::check::mentions::{NodeKinds, partition_at, role};
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::Problem;
@@ -95,42 +96,97 @@ impl Claim<WaitIs> for claim::Waited {
 /// and controller metrics.
 fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
     let has_quorum = !names.controllers.is_empty();
+    let of_brokers = metrics::of_brokers(has_quorum).into_iter().chain(of_machines());
     match whom {
         Role::Node(name) if names.controllers.contains(name) => metrics::of_controllers(),
-        Role::Controller if has_quorum => [metrics::of_brokers(true), metrics::of_controllers()].concat(),
-        _ => metrics::of_brokers(has_quorum),
+        Role::Controller if has_quorum => of_brokers.chain(metrics::of_controllers()).collect(),
+        _ => of_brokers.collect(),
     }
 }
 
-impl Claim<MetricIs> for claim::Metric {
-    fn check(is: &MetricIs, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &is.at, NodeKinds::Processes, &path.key("at"))?;
-        let client = names.clients.iter().find(|client| is.at == Role::Node(client.name.clone()));
+/// The client metrics whose value is a fraction.
+const CLIENT_FRACTIONS: [&str; 2] = ["compression-rate-avg", "poll-idle-ratio-avg"];
+
+impl MetricIs {
+    /// Checks that the node has the metric, and that the condition, which is called `word`, has a bound.
+    fn check(&self, word: &str, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, &self.at, NodeKinds::Processes, &path.key("at"))?;
+        let client = names.clients.iter().find(|client| self.at == Role::Node(client.name.clone()));
         let known = match client.map(|client| client.kind) {
             Some(ClientKind::Producer) => metrics::OF_PRODUCERS.to_vec(),
             Some(ClientKind::Consumer) => metrics::OF_CONSUMERS.to_vec(),
-            None => of_servers(&is.at, names),
+            None => of_servers(&self.at, names),
         };
-        if !known.contains(&is.name.as_str()) {
+        if !known.contains(&self.name.as_str()) {
             let problem =
-                Problem::new(format!("{node} has no metric `{metric}`", node = is.at, metric = is.name));
-            return Err((path.key("name"), problem.near_or_list(&is.name, known.iter().copied())));
+                Problem::new(format!("{node} has no metric `{metric}`", node = self.at, metric = self.name));
+            // A name without its tag or JMX attribute is the most likely mistake.
+            let prefix = format!("{}.", self.name);
+            let longer: Vec<&str> = known.iter().copied().filter(|name| name.starts_with(&prefix)).collect();
+            let problem = match longer.is_empty() {
+                true => problem.near_or_list(&self.name, known.iter().copied()),
+                false => problem.help(format!("use one of: {}", longer.join(", "))),
+            };
+            return Err((path.key("name"), problem));
         }
-        if is.at_least.is_none() && is.at_most.is_none() {
-            let problem = Problem::new("the `metric` condition has no lower or upper bound");
+        if !names.has_machines() && of_machines().any(|name| name == self.name) {
+            return Err((path.key("name"), needs_machines(&self.name)));
+        }
+        if self.at_least.is_none() && self.at_most.is_none() {
+            let problem = Problem::new(format!("the `{word}` condition has no lower or upper bound"));
             let problem = problem.help("add a lower bound (`at_least`), an upper bound (`at_most`), or both");
             return Err((path.clone(), problem));
         }
         Ok(())
     }
 
-    fn holds(is: &MetricIs, watch: &Watch<'_>) -> bool {
-        let Some(measured) = watch.metric(is) else { return false };
+    /// Returns whether the metric is within the bounds. `unit` is the value of a bound of 1, multiplied by 1000.
+    fn holds(&self, unit: u64, watch: &Watch<'_>) -> bool {
+        let Some(measured) = watch.metric(self) else { return false };
         let Value(Some(value)) = measured else {
-            return measured.is_below_zero(&is.name) && is.at_least.is_none();
+            return measured.is_below_zero(&self.name) && self.at_least.is_none();
         };
-        is.at_least.is_none_or(|least| value >= least.saturating_mul(1000))
-            && is.at_most.is_none_or(|most| value <= most.saturating_mul(1000))
+        self.at_least.is_none_or(|least| value >= least.saturating_mul(unit))
+            && self.at_most.is_none_or(|most| value <= most.saturating_mul(unit))
+    }
+
+    /// Formats the condition as text, with `unit` after the bounds.
+    fn say(&self, unit: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (metric, node) = (&self.name, &self.at);
+        match (self.at_least, self.at_most) {
+            (Some(min), Some(max)) => write!(f, "{metric} of {node} is between {min} and {max}{unit}"),
+            (Some(min), None) => write!(f, "{metric} of {node} is at least {min}{unit}"),
+            (None, Some(max)) => write!(f, "{metric} of {node} is at most {max}{unit}"),
+            (None, None) => write!(f, "{metric} of {node} has any value"),
+        }
+    }
+}
+
+/// Returns the error for a metric of the thread model in a scenario that describes no machine.
+pub(crate) fn needs_machines(metric: &str) -> Problem {
+    Problem::new(format!("only a broker whose machine is described has the metric `{metric}`")).help(
+        "add a `machines` step to the scenario; without it, a broker has unlimited threads and no queues",
+    )
+}
+
+impl Claim<MetricIs> for claim::Metric {
+    fn check(is: &MetricIs, names: &Names, path: &Path) -> Result<(), Found> {
+        is.check("metric", names, path)?;
+        if IDLE_FRACTIONS.contains(&is.name.as_str()) {
+            let problem = Problem::new(format!(
+                "`{}` is a fraction between 0 and 1, but the bounds of `metric` are whole numbers",
+                is.name
+            ));
+            return Err((
+                path.key("name"),
+                problem.help("use `metric_percent`, whose bounds are in percent"),
+            ));
+        }
+        Ok(())
+    }
+
+    fn holds(is: &MetricIs, watch: &Watch<'_>) -> bool {
+        is.holds(1000, watch)
     }
 
     fn what_is(is: &MetricIs, watch: &Watch<'_>) -> Vec<String> {
@@ -138,13 +194,30 @@ impl Claim<MetricIs> for claim::Metric {
     }
 
     fn say(is: &MetricIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (metric, node) = (&is.name, &is.at);
-        match (is.at_least, is.at_most) {
-            (Some(min), Some(max)) => write!(f, "{metric} of {node} is between {min} and {max}"),
-            (Some(min), None) => write!(f, "{metric} of {node} is at least {min}"),
-            (None, Some(max)) => write!(f, "{metric} of {node} is at most {max}"),
-            (None, None) => write!(f, "{metric} of {node} has any value"),
+        is.say("", f)
+    }
+}
+
+impl Claim<MetricIs> for claim::MetricPercent {
+    fn check(is: &MetricIs, names: &Names, path: &Path) -> Result<(), Found> {
+        is.check("metric_percent", names, path)?;
+        if !IDLE_FRACTIONS.iter().chain(&CLIENT_FRACTIONS).any(|name| *name == is.name) {
+            let problem = Problem::new(format!("the metric `{}` is not a fraction", is.name));
+            return Err((path.key("name"), problem.help("use `metric` instead of `metric_percent`")));
         }
+        Ok(())
+    }
+
+    fn holds(is: &MetricIs, watch: &Watch<'_>) -> bool {
+        is.holds(10, watch)
+    }
+
+    fn what_is(is: &MetricIs, watch: &Watch<'_>) -> Vec<String> {
+        vec![watch.metric_in_words(is)]
+    }
+
+    fn say(is: &MetricIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        is.say(" %", f)
     }
 }
 

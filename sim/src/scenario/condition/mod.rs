@@ -299,6 +299,9 @@ conditions! {
         /// The latest value of `key` in partition `of` equals `is`. `"is": null` means that the key is deleted or
         /// absent. The whole log is read with `read_committed` isolation, on broker `at` or by default on the leader.
         Latest(LatestIs) = "latest";
+        /// Like `metric`, for a metric whose value is a fraction between 0 and 1, such as
+        /// `NetworkProcessorAvgIdlePercent`. The bounds `at_least` and `at_most` are in percent.
+        MetricPercent(MetricIs) = "metric_percent";
     }
 }
 

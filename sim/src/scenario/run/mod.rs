@@ -59,6 +59,7 @@ use crate::scenario::plan::plan;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step, When};
 
+use crate::metrics::history::default_charts;
 use crate::scenario::validate::ValidScenario;
 use crate::trace::recorder::Voice;
 use crate::world::{MessageRuleId, RunOptions, World};
@@ -112,7 +113,21 @@ pub fn run_measured(
     seed: u64,
     record: bool,
 ) -> Result<RunResult, Box<Aborted>> {
-    let mut result = run_strict(ready, era, seed, record, |runner| runner.world.measure())?;
+    run_charted(ready, era, seed, record, &[])
+}
+
+/// Runs a scenario as [`run_measured`] does, and also records the metrics `charts` over time.
+pub(crate) fn run_charted(
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    record: bool,
+    charts: &[&'static str],
+) -> Result<RunResult, Box<Aborted>> {
+    let mut result = run_strict(ready, era, seed, record, |runner| {
+        runner.world.measure();
+        runner.world.metrics.chart(charts);
+    })?;
     check_other_eras(ready, era, seed, &mut result);
     Ok(result)
 }
@@ -148,6 +163,7 @@ pub fn run_kept<'a>(
 ) -> Result<RunResult, Box<Aborted>> {
     let mut result = run_strict(ready, era, seed, true, |runner| {
         runner.world.keep_moments();
+        runner.world.metrics.chart(default_charts(ready.names.has_machines()));
         runner.onlooker = onlooker;
     })?;
     check_other_eras(ready, era, seed, &mut result);

@@ -3,7 +3,8 @@
 
 use super::sends::{Sends, Told};
 use crate::metrics::Value;
-use crate::scenario::condition::{Condition, MetricIs};
+use crate::metrics::load::of_machines;
+use crate::scenario::condition::{AddedCondition, Condition, MetricIs};
 use crate::scenario::look::Look;
 use crate::scenario::words::Role;
 use crate::world::World;
@@ -67,7 +68,7 @@ impl Watch<'_> {
     /// that reports the metric is not running.
     pub(in crate::scenario) fn metric(&self, is: &MetricIs) -> Option<Value> {
         let node = self.look().find(&is.at).ok()?;
-        self.world.metrics.of(&self.world.nodes, node, &is.name)
+        self.world.metric(node, &is.name)
     }
 
     /// Returns a sentence that gives the current value of the metric that a scenario's `metric` condition tests.
@@ -79,6 +80,15 @@ impl Watch<'_> {
                 node = is.at,
                 value = value.in_words(&is.name)
             ),
+            None if self.look().find(&is.at).is_ok_and(|node| self.world.nodes.broker(node).is_some())
+                && of_machines().any(|name| name == is.name) =>
+            {
+                format!(
+                    "no `machines` step has described {node}, so it has no metric {}",
+                    is.name,
+                    node = is.at
+                )
+            }
             None => format!("{node} is down, and has no metrics", node = is.at),
         }
     }
@@ -108,7 +118,10 @@ pub fn asks_for_illegal_state(condition: &Condition) -> bool {
 
 /// Returns whether a scenario condition, or any condition nested in it, tests the value of a metric.
 pub fn asks_for_metrics(condition: &Condition) -> bool {
-    asks(condition, |one| matches!(one, Condition::Metric(_)))
+    asks(condition, |one| {
+        matches!(one, Condition::Metric(_))
+            || matches!(one.added().as_deref(), Some(AddedCondition::MetricPercent(_)))
+    })
 }
 
 /// Returns whether the predicate `is` is true for a scenario condition, or for any condition nested in it.

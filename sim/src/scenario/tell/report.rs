@@ -447,5 +447,8 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
     if let Some(metrics) = crate::metrics::report::json(&result.world) {
         object["metrics"] = metrics;
     }
+    if let Some(charts) = crate::metrics::report::charts_json(&result.world) {
+        object["charts"] = charts;
+    }
     object
 }

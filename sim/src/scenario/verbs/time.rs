@@ -5,6 +5,7 @@ use crate::scenario::check::effects::{ALLOW, EffectContext};
 use crate::scenario::check::settings::SettingsCheck;
 use crate::scenario::check::size::Size;
 use crate::scenario::check::steps::steps;
+use crate::scenario::condition::AddedCondition;
 use crate::scenario::condition::{Condition, check_all};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -271,7 +272,10 @@ fn show(expected: &[Condition], run: &mut Runner<'_>) {
         let measured = match condition {
             Condition::Waited(waited) => run.watch().longest_wait_in_words(waited.of.0),
             Condition::Metric(metric) => run.watch().metric_in_words(metric),
-            _ => continue,
+            other => match other.added().as_deref() {
+                Some(AddedCondition::MetricPercent(metric)) => run.watch().metric_in_words(metric),
+                _ => continue,
+            },
         };
         run.world.recorder.say(Voice::Says, &measured);
     }

@@ -17,6 +17,8 @@ pub(super) enum Visibility {
     IfDifferent,
     /// The table that compares settings shows the column only if the column's value is not zero in some run.
     IfNonZero,
+    /// The table shows the column as for `Always` if the scenario describes its machines, and otherwise omits it.
+    WithMachines,
 }
 
 /// The unit of a statistic in the table that compares runs with different settings.
@@ -93,6 +95,10 @@ const fn trouble(head: &'static str, key: &'static str, value: fn(&Measured) -> 
     Column { visibility: Visibility::IfNonZero, ..damage(head, key, value) }
 }
 
+const fn load(head: &'static str, key: &'static str, value: fn(&Measured) -> Option<u64>) -> Column {
+    Column { visibility: Visibility::WithMachines, ..damage(head, key, value) }
+}
+
 impl Column {
     const fn means(self, means: &'static str) -> Column {
         Column { means, ..self }
@@ -112,7 +118,7 @@ impl Column {
 }
 
 /// All columns of the table that compares runs with different settings, in display order.
-pub(super) const COLUMNS: [Column; 23] = [
+pub(super) const COLUMNS: [Column; 30] = [
     damage("lost", "records_lost", |came| Some(came.figures.lost)),
     damage("failed", "records_failed", |came| Some(came.figures.failed())),
     damage("unanswered", "records_unanswered", |came| {
@@ -128,6 +134,29 @@ pub(super) const COLUMNS: [Column; 23] = [
     damage("written", "records_that_count", |came| Some(came.figures.committed()))
         .gain()
         .means("records written, excluding those in aborted and open transactions"),
+    load("idle %", "handler_idle_percent", |came| Some(came.load()?.handlers.thousandths()? * 100))
+        .rate()
+        .gain()
+        .means(
+            "RequestHandlerAvgIdlePercent over the whole scenario, for the busiest broker (the one with the lowest \
+             value)",
+        ),
+    load("net idle %", "network_idle_percent", |came| Some(came.load()?.network_threads.thousandths()? * 100))
+        .rate()
+        .gain()
+        .means("the busiest broker's NetworkProcessorAvgIdlePercent"),
+    load("queue", "longest_request_queue", |came| Some(came.load()?.longest_queue))
+        .means("the busiest broker's largest RequestQueueSize"),
+    load("p50", "produce_p50_us", |came| Some(came.load()?.produce.quantile(500)?.0))
+        .time()
+        .means("the median TotalTimeMs of the busiest broker's Produce requests"),
+    load("p99", "produce_p99_us", |came| Some(came.load()?.produce.quantile(990)?.0))
+        .time()
+        .means("the 99th percentile of the same time"),
+    load("shrinks", "isr_shrinks", |came| came.load().map(|_| came.isr_changes.shrinks))
+        .means("ISR shrinks on all brokers"),
+    load("expands", "isr_expands", |came| came.load().map(|_| came.isr_changes.expansions))
+        .means("ISR expansions on all brokers"),
     trouble("aborted", "records_aborted", |came| Some(came.figures.aborted)),
     trouble("open", "records_in_open_transactions", |came| Some(came.figures.open))
         .means("records in transactions that are still open"),

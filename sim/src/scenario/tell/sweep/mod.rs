@@ -9,6 +9,7 @@
 //! wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks all writes
 //! would look safe, because it loses no records. Other statistics get a column only if they differ between rows.
 //! Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has them.
+//! If the scenario describes its machines, the table also shows the load of the busiest broker, and the ISR changes.
 //!
 //! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
 //! ([`Spread`]). Rates are averaged over the simulated time from the end of cluster startup to the end of the run. A
@@ -22,13 +23,14 @@ pub use spread::{Sample, Spread, example, text as text_of_seeds};
 
 use crate::checkers::client_side::duplicates_and_disorder;
 use crate::figures::Figures;
-use crate::metrics::Story;
+use crate::metrics::load::Totals;
+use crate::metrics::{IsrChanges, Story};
 use crate::scenario::given::Given;
 use crate::scenario::problem::Problem;
 use crate::scenario::report::{judged, left_the_file};
 use crate::scenario::run::{Aborted, RunResult, Unmet};
 use crate::trace::layout::{PAGE, wrapped};
-use columns::COLUMNS;
+use columns::{COLUMNS, Visibility};
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use sheet::Line;
@@ -101,6 +103,9 @@ struct Measured {
     figures: Figures,
     /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
     noticed: (u64, u64),
+    /// The name and the load of the broker whose request handlers were least idle, if any machine was described.
+    busiest: Option<(String, Totals)>,
+    isr_changes: IsrChanges,
     missed: Vec<Unmet>,
     json: Json,
 }
@@ -108,14 +113,22 @@ struct Measured {
 impl Measured {
     fn of(result: &RunResult, json: Json) -> Measured {
         let story = result.world.metrics.story.clone();
+        let busiest = result.world.metrics.busiest_broker();
         Measured {
             lasted: result.ended.since(story.began),
             figures: result.figures.clone(),
             missed: left_the_file(result).cloned().collect(),
             noticed: duplicates_and_disorder(&result.world.checks),
+            busiest: busiest.map(|(node, totals)| (result.world.nodes.name(node).to_owned(), totals.clone())),
+            isr_changes: result.world.metrics.isr_changes,
             json,
             story,
         }
+    }
+
+    /// Returns the load of the busiest broker, or `None` if no machine was described.
+    fn load(&self) -> Option<&Totals> {
+        self.busiest.as_ref().map(|(_, totals)| totals)
     }
 }
 
@@ -157,6 +170,12 @@ impl Row {
             "as_the_file_expects": missed.is_empty(),
             "missed": missed.iter().map(Unmet::to_string).collect::<Vec<_>>(),
         });
+        if let Some((broker, _)) = &came.busiest {
+            object["busiest_broker"] = broker.as_str().into();
+            for column in COLUMNS.iter().filter(|column| column.visibility == Visibility::WithMachines) {
+                object[column.key] = column.json((column.value)(came));
+            }
+        }
         if let (Json::Object(object), Json::Object(run)) = (&mut object, json) {
             // Omit the JSON keys that compare the run with the result that the scenario file expects. That expected
             // result does not apply to a run with overridden settings.

@@ -111,7 +111,9 @@ impl Choice<'_> {
         while self.width() > page() {
             let last = |is: &dyn Fn(usize) -> bool| self.shown.iter().rposition(|column| is(*column));
             let empty = last(&|column| self.is_same(column) && self.is_empty(column));
-            let is_damage = |column: usize| COLUMNS[column].visibility == Visibility::Always;
+            let is_damage = |column: usize| {
+                matches!(COLUMNS[column].visibility, Visibility::Always | Visibility::WithMachines)
+            };
             let detail = || last(&|column| COLUMNS[column].visibility == Visibility::IfDifferent);
             let place = empty.or_else(|| last(&|column| self.is_same(column) && !is_damage(column)));
             let place =
@@ -188,6 +190,8 @@ pub(super) fn text(names: &[String], lines: &[Line]) -> String {
             Visibility::IfDifferent => choice.shown.push(place),
             Visibility::IfNonZero if choice.is_empty(place) => {}
             Visibility::IfNonZero => choice.shown.push(place),
+            Visibility::WithMachines if choice.cells(place).all(|(_, cell)| cell == "-") => {}
+            Visibility::WithMachines => choice.shown.push(place),
         }
     }
     choice.fit();
