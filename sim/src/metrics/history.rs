@@ -15,7 +15,7 @@ use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of points of a series.
-const POINTS: u64 = 80;
+const POINTS: u64 = 72;
 /// The interval of a point at the start of a run, and the shortest time between two samples.
 const SHORTEST: Micros = Micros(25_000);
 /// The maximum number of samples in one point.
@@ -186,7 +186,7 @@ impl Metrics {
                 let Some(reading) = self.reading(nodes, node, name, usage.as_ref()) else { continue };
                 let series = history.series.entry((*name, node)).or_default();
                 let increase = series.increase(reading, self.nodes[index].started);
-                // The sample at the start of the scenario belongs to no point. It excludes the start-up from the totals.
+                // The first sample belongs to no point, so the first point excludes the cluster's start-up.
                 series.points.resize(points, Quotient::default());
                 if let Some(point) = series.points.last_mut() {
                     *point = point.plus(increase);

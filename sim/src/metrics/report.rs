@@ -77,8 +77,9 @@ pub fn text(world: &World) -> String {
 pub(crate) fn charts(world: &World) -> String {
     let Some(history) = world.metrics.history() else { return String::new() };
     let millis = history.interval.millis();
-    let mut text =
-        format!("\nMetrics over time. Each bar is the mean over {millis} ms. A gap has no value.\n");
+    let mut text = format!(
+        "\nMetrics over time. Each bar is the mean over {millis} ms; min and max refer to the bars.\n"
+    );
     for name in &history.names {
         let series = history.of(name);
         let Some(top) = series.iter().flat_map(|(_, points)| points.iter().flatten().copied()).max() else {
@@ -88,7 +89,7 @@ pub(crate) fn charts(world: &World) -> String {
         let top = if name.contains("AvgIdlePercent") { 1000 } else { top };
         let row = |(node, points): &(NodeId, Vec<Option<u64>>)| {
             let values = points.iter().flatten().copied();
-            let (min, max) = (Value(values.clone().min()), Value(values.max()));
+            let (min, max) = (Value(values.clone().min().map(rounded)), Value(values.max().map(rounded)));
             let process = format!("  {}", world.nodes.name(*node));
             vec![process, sparkline(points, top), format!("min {min}"), format!("max {max}")]
         };
@@ -97,6 +98,11 @@ pub(crate) fn charts(world: &World) -> String {
         text += &format!("\n{name}\n{}", table(&rows, &[]));
     }
     text
+}
+
+/// Rounds a metric of 100 or more to a whole number, so that a chart's line fits the page. The value is in thousandths.
+fn rounded(value: u64) -> u64 {
+    if value < 100_000 { value } else { (value + 500) / 1000 * 1000 }
 }
 
 /// Returns the line below a chart, with the times of the chart's start and end.

@@ -350,8 +350,8 @@ impl Moments {
     }
 }
 
-/// Returns whether the timeline records a metric. It omits the metrics that change merely because time passes, and keeps
-/// only the 99th percentile of each histogram.
+/// Returns whether the timeline records a metric. It omits the metrics that change merely because time passes, and
+/// keeps only the 99th percentile of each histogram.
 fn is_in_timeline(name: &str) -> bool {
     let omitted =
         ["PerSec.OneMinuteRate", ".MeanRate", "time-since-last-run-ms", ".Mean", ".50thPercentile", ".Max"];
