@@ -150,6 +150,18 @@ test("a question stops the page until it is answered", async () => {
   await page.close();
 });
 
+test("a run with described machines has a chart for each broker, with the extremes of the trace", async () => {
+  /** @type {Trace} */
+  const trace = JSON.parse(readFileSync(view("load/handler-threads", "json"), "utf8"));
+  const points = trace.charts?.metrics.find(({ name }) => name === "RequestQueueSize")?.points["broker-0"]?.map(Number);
+  assert(points && Math.max(...points) > 1);
+  const page = await open(view("load/handler-threads", "html"));
+  const row = page.locator('[data-chart="RequestQueueSize"] [data-process="broker-0"]');
+  assert.deepEqual((await row.locator("td").allInnerTexts()).slice(2).map(Number), [Math.min(...points), Math.max(...points)]);
+  assert.equal((await row.locator("path:not(.selected)").getAttribute("d"))?.match(/H/g)?.length, points.length);
+  await page.close();
+});
+
 test("user input is shown as text, not as markup", async () => {
   const scenario = JSON.parse(readFileSync(join(root, "scenarios", `${STORIES[0]}.json`), "utf8"));
   const evil = "<img src=x onerror=document.title=1></script><b>";
