@@ -22,6 +22,7 @@ mod coordinator_log;
 pub mod data_plane;
 pub mod follower;
 mod groups;
+mod heap;
 mod phases;
 mod produce_checks;
 pub mod replica;
@@ -75,6 +76,8 @@ pub struct Broker {
     parked: Vec<(RequestContext, Request)>,
     /// The `client.id` of each producer and consumer.
     client_ids: Arc<BTreeMap<NodeId, Arc<str>>>,
+    /// The time of the broker's wall clock when the process started.
+    started_at: Timestamp,
 }
 
 impl Broker {
@@ -87,6 +90,7 @@ impl Broker {
             data: DataPlane::new(config, era, node),
             parked: Vec::new(),
             client_ids: Arc::default(),
+            started_at: Timestamp::NONE,
         }
     }
 
@@ -100,6 +104,7 @@ impl Broker {
             data: DataPlane::new(config, era, node),
             parked: Vec::new(),
             client_ids: Arc::default(),
+            started_at: Timestamp::NONE,
         }
     }
 
@@ -416,7 +421,10 @@ impl Node for Broker {
                     self.data.wake_transactions(env);
                 }
             }
-            Input::Start => self.control.on_start(&mut self.data, env),
+            Input::Start => {
+                self.started_at = env.wall;
+                self.control.on_start(&mut self.data, env);
+            }
             Input::Channel { to, channel, event } => self.on_channel(to, channel, event, env),
             Input::Pushed { event, .. } => self.control.on_pushed(event, &mut self.data, env),
             // A client has disconnected, which needs no action. Its delayed requests still complete, but their

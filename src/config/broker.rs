@@ -236,6 +236,7 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
         .chain(LogDirsConfig::SETTINGS)
         .chain(super::quorum::QUORUM_SETTINGS)
         .chain(super::quota::QUOTA_SETTINGS)
+        .chain(ThreadConfig::SETTINGS)
         .chain(super::transaction::TRANSACTION_SETTINGS)
         .chain(super::topic::TOPIC_DEFAULT_SETTINGS)
         .copied()

@@ -10,6 +10,7 @@ const COUNTERPARTS: &[(&str, &str)] = &[
     ("leader.imbalance.per.broker.percentage", ""),
     ("controlled.shutdown.max.retries", ""),
     ("controlled.shutdown.retry.backoff.ms", ""),
+    ("control.plane.listener.name", ""),
     ("inter.broker.protocol.version", ""),
     ("", "broker.heartbeat.interval.ms"),
     ("", "metadata.max.idle.interval.ms"),

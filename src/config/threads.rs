@@ -54,6 +54,14 @@ impl ThreadConfig {
     /// The names of the broker settings that this type holds.
     pub const SETTINGS: &[&str] = THREAD_SETTINGS;
 
+    /// The settings for the sizes of thread pools. They can be changed on a running broker.
+    pub const POOLS: &[&str] =
+        &["num.network.threads", "num.io.threads", "num.recovery.threads.per.data.dir"];
+
+    /// The settings that limit connections. They can be changed on a running broker.
+    pub const CONNECTION_LIMITS: &[&str] =
+        &["max.connections", "max.connections.per.ip", "max.connection.creation.rate"];
+
     /// Reads the thread settings from the settings of a broker.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<ThreadConfig, ConfigError> {
         read(values)

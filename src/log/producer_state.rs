@@ -97,7 +97,7 @@ impl ProducerEntry {
 
     /// Returns whether the broker may expire this producer's state. That is the case if the producer has no open
     /// transaction and has not written after the time `since`.
-    fn is_expired(&self, since: Timestamp) -> bool {
+    pub(crate) fn is_expired(&self, since: Timestamp) -> bool {
         self.transaction.is_none() && self.last_timestamp <= since
     }
 

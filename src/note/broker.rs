@@ -47,6 +47,15 @@ notes! {
         },
         /// The broker hangs during shutdown: it has closed its listeners, but its process never exits.
         ShutdownHangs,
+        /// The broker's producer state no longer fits into its heap (`OutOfMemoryError`).
+        OutOfMemory {
+            /// The number of producer state entries: one for each producer id in each partition that it wrote to.
+            entries: usize,
+            /// The number of bytes that the entries need.
+            bytes: u64,
+            /// The size of the heap in bytes.
+            heap: u64,
+        },
         /// The broker's log directory failed.
         LogDirectoryFailed,
         /// A disk operation failed in one log directory.

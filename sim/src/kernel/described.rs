@@ -239,6 +239,15 @@ impl World {
         event
     }
 
+    /// Kills a broker whose producer state no longer fits into the heap of its described machine.
+    #[inline(never)]
+    pub(super) fn check_heap(&mut self, node: NodeId, event: EventId) {
+        let heap = self.machine_spec(node).and_then(|spec| spec.heap);
+        let Some(note) = heap.and_then(|heap| self.nodes.broker(node)?.exceeds_heap(heap)) else { return };
+        self.apply_effect(node, event, self.nodes.now, Effect::Note(Note::Broker(note)));
+        self.end_process(node, event, LifeEvent::Ended, None);
+    }
+
     /// Discards the threads of a process that has ended or is starting, if its machine is described. The packets that
     /// the machine was receiving arrive again, so that their senders learn that the connection is gone.
     pub(crate) fn reset_threads(&mut self, node: NodeId) {

@@ -509,6 +509,9 @@ impl World {
         }
         effects.clear();
         self.kernel.scratch.effects = effects;
+        if self.kernel.has_described_machines {
+            self.check_heap(node, id);
+        }
         self.reschedule(node);
         self.finish(id);
     }

@@ -15,6 +15,8 @@ pub(crate) struct MachineSpec {
     pub seek: Micros,
     /// The size of the page cache in bytes.
     pub page_cache: u64,
+    /// The number of bytes that the broker's producer state may use, or `None` if there is no limit.
+    pub heap: Option<u64>,
     /// The CPU time that each kind of work needs.
     pub costs: Costs,
 }
@@ -27,6 +29,7 @@ impl Default for MachineSpec {
             disk: 250_000_000,
             seek: Micros(200),
             page_cache: 8_000_000_000,
+            heap: None,
             costs: Costs::default(),
         }
     }

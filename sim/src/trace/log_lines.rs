@@ -152,7 +152,7 @@ fn roll_reason(reason: RollReason) -> String {
     }
 }
 
-/// Returns the text for an event about a broker's log directories, its log cleaner or its client quotas.
+/// Returns the text for an event about a broker's log directories, its log cleaner, its heap or its client quotas.
 pub(super) fn of_broker(note: &BrokerNote) -> String {
     match note {
         BrokerNote::DirectoryError { directory, is_full: true } => {
@@ -167,6 +167,11 @@ pub(super) fn of_broker(note: &BrokerNote) -> String {
                 let partitions = few(&names, ", ");
                 format!("takes {directory} OFFLINE, with its replicas of {partitions}")
             }
+        }
+        BrokerNote::OutOfMemory { entries, bytes, heap } => {
+            format!(
+                "OutOfMemoryError: {entries} producer state entries need {bytes} bytes, the heap has {heap}"
+            )
         }
         BrokerNote::DirectoryUnreported => {
             "CANNOT REPORT its failed log directory to the KRaft controller".to_owned()

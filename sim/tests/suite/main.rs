@@ -45,6 +45,7 @@ mod log_retention;
 mod log_scenarios;
 mod log_support;
 mod log_transactions;
+mod machines;
 mod metrics;
 mod mixed_releases;
 mod museum;

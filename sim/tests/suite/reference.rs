@@ -51,10 +51,11 @@ const STEP_SECTIONS: &[Section] = &[
         examples: "faults.md#processes-and-machines",
         starts: &["kill"],
     },
+    Section { heading: "Capacity", examples: "../load.md", starts: &["machines"] },
     Section { heading: "Clocks", examples: "faults.md#clocks", starts: &["step_clock", "age"] },
     Section { heading: "Network links", examples: "faults.md#network-links", starts: &["cut"] },
     Section { heading: "Messages", examples: "faults.md#messages", starts: &["hold"] },
-    Section { heading: "Disks", examples: "faults.md#disks", starts: &["disk"] },
+    Section { heading: "Disks", examples: "faults.md#disks", starts: &["disk", "log_dir"] },
 ];
 
 const CONDITION_SECTIONS: &[Section] = &[
@@ -255,6 +256,7 @@ fn on_example_cluster(steps: &str) -> String {
 #[test]
 fn every_json_example_runs() {
     let mut all = examples("docs/scenarios.md");
+    all.extend(examples("docs/load.md"));
     all.extend(pages::reference_pages().iter().flat_map(|page| examples(page)));
     assert!(all.len() > 15, "only {} examples were found", all.len());
     for (place, text) in all {

@@ -15,6 +15,7 @@ pub mod order;
 pub mod settings;
 pub(in crate::scenario) mod size;
 pub(in crate::scenario) mod steps;
+pub(in crate::scenario) mod threads;
 mod throttles;
 pub mod validate;
 mod warnings;

@@ -5,13 +5,15 @@
 //! scenarios.
 
 use super::settings::all_of_broker;
+use super::threads::UNLIMITED;
 use super::validate::ValidScenario;
 use crate::scenario::cluster::Controllers;
 use crate::scenario::eras::{has_quorum, of_node, why_not};
 use crate::scenario::run::internal_topics;
 use crate::scenario::run::plan::formatted_features;
+use crate::scenario::text::slips::MACHINES_STEP;
 use crate::scenario::words::Setting;
-use kafka::config::{ConfigKind, ThrottleSide, is_passed_on};
+use kafka::config::{ConfigKind, ThreadConfig, ThrottleSide, is_passed_on};
 use kafka::era::Era;
 use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
 
@@ -91,6 +93,10 @@ impl ValidScenario {
         let unused =
             self.unused.iter().map(String::as_str).filter(|name| !ThrottleSide::is_rate_setting(name));
         let (of_plugins, others): (Vec<&str>, Vec<&str>) = unused.partition(is_for_plugins);
+        let (of_threads, others): (Vec<&str>, Vec<&str>) =
+            others.into_iter().partition(|name| ThreadConfig::SETTINGS.contains(name));
+        let of_threads = (!of_threads.is_empty())
+            .then(|| format!("no effect from {}: {UNLIMITED}; {MACHINES_STEP}", of_threads.join(", ")));
         let others = (!others.is_empty()).then(|| {
             format!(
                 "no effect from {settings}: these Kafka settings are valid, but this simulation ignores them",
@@ -100,7 +106,7 @@ impl ValidScenario {
         let of_plugins = of_plugins
             .iter()
             .map(|setting| format!("{setting} has no effect here: listeners and plugins are not simulated"));
-        others.into_iter().chain(of_plugins).collect()
+        others.into_iter().chain(of_threads).chain(of_plugins).collect()
     }
 
     /// Returns a message for the scenario's author if `offsets.load.buffer.size` is set but has no effect. The setting

@@ -109,15 +109,19 @@ pub fn check(
             scenario.cluster.brokers.0.get(&broker.name).unwrap_or(shared).names(),
         );
         let config = configs.of(scenario, &era, &broker.name, BrokerId(broker.id));
-        let config = config.map_err(|error| {
-            let is_own = scenario
-                .cluster
-                .brokers
-                .0
-                .get(&broker.name)
-                .is_some_and(|own| own.get(&error.name).is_some());
-            check.found(ConfigKind::Broker, &era, &error, if is_own { &own } else { &of_all })
-        })?;
+        let place = |name: &str| {
+            let is_own =
+                scenario.cluster.brokers.0.get(&broker.name).is_some_and(|own| own.get(name).is_some());
+            if is_own { &own } else { &of_all }
+        };
+        let config =
+            config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, place(&error.name)))?;
+        if names.with_machine.contains(&broker.name) {
+            for (name, value) in all_of_broker(scenario, &broker.name) {
+                super::threads::check_value(&name, &value)
+                    .map_err(|problem| (place(&name).key(&name), problem))?;
+            }
+        }
         if !config.log_dirs.are_several() {
             let given = all_of_broker(scenario, &broker.name).into_iter().map(|(name, _)| name);
             of_one_directory.extend(given.filter(|name| LogDirsConfig::SETTINGS.contains(&name.as_str())));

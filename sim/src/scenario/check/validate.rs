@@ -182,6 +182,7 @@ pub fn validate_with(
     if let Some(told) = asked.as_ref().or(known.first()) {
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
+    unused.extend(super::threads::without_machine(&parsed.scenario, &names));
     let unused = unused.into_iter().collect();
     Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
 }

@@ -6,5 +6,6 @@ pub mod file;
 pub(in crate::scenario) mod forms;
 pub mod groups;
 pub mod own_assignor;
+mod quantities;
 pub mod step;
 pub mod words;

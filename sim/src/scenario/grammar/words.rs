@@ -51,6 +51,7 @@ pub(in crate::scenario) use from_text;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Span(pub Micros);
 
+pub use super::quantities::{Bandwidth, ByteSize, CpuTime};
 pub use crate::limits::LONGEST_SPAN;
 
 from_text!(Span, "a duration such as \"500ms\", \"10s\" or \"2m\"", {
@@ -118,14 +119,14 @@ impl Span {
 }
 
 /// Splits `text` into the leading characters that match `is_part`, and the rest without leading spaces.
-fn split_while(text: &str, is_part: impl Fn(char) -> bool) -> (&str, &str) {
+pub(super) fn split_while(text: &str, is_part: impl Fn(char) -> bool) -> (&str, &str) {
     let (front, rest) = text.split_at(text.find(|c| !is_part(c)).unwrap_or(text.len()));
     (front, rest.trim_start_matches(' '))
 }
 
 /// Parses a decimal number as a fraction, and returns the numerator and the denominator. The denominator is a power of
 /// ten: `1.5` gives 15 and 10.
-fn decimal(number: &str) -> Option<(u64, u128)> {
+pub(super) fn decimal(number: &str) -> Option<(u64, u128)> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits = format!("{whole}{fraction}").parse().ok().filter(|_| !number.ends_with('.'))?;
     Some((digits, 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?))

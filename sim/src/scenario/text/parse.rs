@@ -176,6 +176,7 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
             let other = slips::by_other_name(given, &known);
             match near(given, known.iter().copied().chain(expected.iter().map(String::as_str))) {
                 _ if slips::belongs_in_records(given, &known) => problem.help(slips::RECORDS_STEP),
+                _ if slips::belongs_in_machines(given, &known) => problem.help(slips::MACHINES_STEP),
                 _ if !other.is_empty() => {
                     let suggestions = either(&other);
                     problem.help(format!("did you mean {suggestions}?"))

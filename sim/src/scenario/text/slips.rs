@@ -206,6 +206,17 @@ pub fn belongs_in_records(given: &str, known: &[&str]) -> bool {
     keys.contains(&given) && ["to", "every", "size"].iter().all(|key| known.contains(key))
 }
 
+/// The hint for a user who needs a `machines` step, and has none or has written its keys in another place.
+pub const MACHINES_STEP: &str = "describe the brokers' machines in a step at the start of `steps`: \
+    {\"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}}";
+
+/// Returns whether the unknown key `given` describes machines, but is in `cluster` or at the top level of the file. The
+/// place is recognised from `known`, its valid keys.
+pub fn belongs_in_machines(given: &str, known: &[&str]) -> bool {
+    ["machines", "machine", "cores", "page_cache", "heap", "costs"].contains(&given)
+        && ["brokers", "verdicts"].iter().any(|key| known.contains(key))
+}
+
 /// Returns a hint for the error message if the user set `segment.bytes` or `log.segment.bytes` below Kafka's minimum of
 /// 1 MiB. `name` is the name of the setting, and `given` is the rejected value.
 pub fn small_segments(name: &str, given: &str) -> Option<&'static str> {

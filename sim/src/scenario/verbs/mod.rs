@@ -10,6 +10,7 @@
 pub(in crate::scenario) mod admin;
 pub(in crate::scenario) mod applications;
 pub(in crate::scenario) mod author;
+mod capacity;
 mod client_quotas;
 pub(in crate::scenario) mod disks;
 pub(in crate::scenario) mod groups;
@@ -43,7 +44,7 @@ use std::borrow::Cow;
 
 // The argument types of the scenario steps.
 pub use {
-    admin::*, applications::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*, machines::*,
+    admin::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*, machines::*,
     messages::*, operators::*, quorum::*, records::*, throttles::*, time::*, transactions::*,
 };
 
@@ -523,6 +524,10 @@ verbs! {
         /// Moves the wall clocks of all nodes forward at once by a duration, such as `7d`. Records, files and producer
         /// state then appear that much older. No virtual time passes, so timers do not advance.
         Age(Jump) = "age", Fault;
+        /// Gives brokers a limited capacity, and switches on the model of their threads and queues. `of` lists the
+        /// brokers. The other keys are `cores`, the bandwidths `network` and `disk`, the disk's `seek` time, the size
+        /// of the `page_cache` and the `heap`, and CPU `costs`. A later step changes only the keys that it has.
+        Machines(Machines) = "machines", Fault;
         /// Injects or ends a disk fault in one log directory. `at` is the broker, `dir` is the directory, and `fault`
         /// says what happens. The disk can fail, become full, or be limited to a capacity in bytes. It can also be
         /// repaired, or replaced by an empty disk.
