@@ -10,7 +10,7 @@
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
 use crate::command::{Command, OperatorError, refuse};
-use crate::config::ThrottleSide;
+use crate::config::is_dynamic_with_zookeeper;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId};
@@ -235,7 +235,7 @@ pub(super) fn is_for_brokers(command: &Command) -> bool {
             true
         }
         Command::AlterBrokerConfig { settings, .. } => {
-            !settings.keys().all(|name| ThrottleSide::is_rate_setting(name))
+            !settings.keys().all(|name| is_dynamic_with_zookeeper(name))
         }
         _ => false,
     }

@@ -1,5 +1,5 @@
-//! Changes a topic's settings, a client's quotas or a broker's throttle rates in ZooKeeper (`kafka-configs.sh --alter`:
-//! `ConfigCommand`).
+//! Changes a topic's settings, a client's quotas or a broker's dynamic settings in ZooKeeper
+//! (`kafka-configs.sh --alter`: `ConfigCommand`).
 //!
 //! 1. Read the current settings. A setting that is to be removed must be present.
 //! 2. For a topic, validate its name and check that it exists. Validate the resulting settings.

@@ -12,6 +12,7 @@ use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
 use crate::ids::NodeId;
 use crate::messages::Request;
+use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsResponse};
 use crate::node::{Effect, Env, ReplyTo};
 
 /// What a handler knows about a request besides its body (`RequestContext`).
@@ -73,6 +74,12 @@ impl Broker {
             },
         };
         let RequestContext { reply_to, from, version } = context;
+        if let Request::IncrementalAlterConfigs(alter) = &request
+            && let ConfigResource::Broker(broker) = alter.resource
+            && let outcome @ Err(_) = self.validate_resize(broker, &alter.settings)
+        {
+            return env.reply(reply_to, IncrementalAlterConfigsResponse { outcome }.into());
+        }
         let data = &mut self.data;
         match (request, &mut self.control) {
             // Requests that read or write partitions.

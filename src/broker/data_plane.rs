@@ -21,7 +21,7 @@ use crate::broker::replica::isr_change::IsrWrite;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::transactions::Transactions;
 use crate::common::Component;
-use crate::config::{BrokerConfig, TopicConfig};
+use crate::config::{BrokerConfig, ThreadConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
@@ -74,6 +74,8 @@ pub struct DataPlane {
     pub(in crate::broker) era: Arc<Era>,
     /// This broker's network address.
     pub(in crate::broker) node: NodeId,
+    /// The settings of the socket server and the thread pools, including dynamic changes.
+    pub(in crate::broker) threads: ThreadConfig,
     pub(in crate::broker) replicas: ReplicaManager,
     pub(in crate::broker) fetchers: FetcherManager,
     pub(in crate::broker) groups: Groups,
@@ -92,6 +94,7 @@ impl DataPlane {
     /// Creates a data plane that hosts no replicas.
     pub fn new(config: Arc<BrokerConfig>, era: Arc<Era>, node: NodeId) -> DataPlane {
         DataPlane {
+            threads: config.threads.clone(),
             replicas: ReplicaManager::new(&config, &era),
             fetchers: FetcherManager::new(&config, &era, Component::Fetchers.number()),
             groups: Groups::new(GroupCoordinator::new(&config, &era)),

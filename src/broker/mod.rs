@@ -26,6 +26,7 @@ mod heap;
 mod phases;
 mod produce_checks;
 pub mod replica;
+mod threads;
 mod transactions;
 mod txn_markers;
 mod verification;
@@ -41,7 +42,7 @@ pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::QuotaReplay;
 
 use crate::common::Component;
-use crate::config::{BrokerConfig, LogDirsConfig, ThreadConfig};
+use crate::config::{BrokerConfig, LogDirsConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
@@ -180,11 +181,6 @@ impl Broker {
     /// Returns the number of partitions in one of the broker's fetch sessions.
     pub fn fetch_session_size(&self, session: i32) -> Option<usize> {
         self.data.replicas.fetch_sessions.size_of(session)
-    }
-
-    /// Returns the current settings of the broker's socket server and thread pools.
-    pub fn threads(&self) -> &ThreadConfig {
-        &self.data.config.threads
     }
 
     /// Returns the size of the log segments that the broker recovered when it started.

@@ -5,7 +5,7 @@
 
 use super::prefixed::LISTENER_PREFIX;
 use super::values::Values;
-use super::{ConfigError, ConfigKind, ThrottleSide, TransactionConfig};
+use super::{ConfigError, ConfigKind, ThreadConfig, ThrottleSide, TransactionConfig};
 use crate::era::Era;
 
 const VERIFICATION: &str = "transaction.partition.verification.enable";
@@ -56,14 +56,8 @@ const UNMODELLED: &[&str] = &[
     "log.local.retention.ms",
     "log.message.downconversion.enable",
     "log.preallocate",
-    "max.connection.creation.rate",
-    "max.connections",
-    "max.connections.per.ip",
     "max.connections.per.ip.overrides",
     "metric.reporters",
-    "num.io.threads",
-    "num.network.threads",
-    "num.recovery.threads.per.data.dir",
     "num.replica.fetchers",
 ];
 
@@ -95,6 +89,9 @@ pub enum Reconfiguration {
     Refused,
     /// The changed broker setting is the rate of a replication throttle. The new rate takes effect without a restart.
     OfReplication,
+    /// The changed broker setting is the size of a thread pool or a connection limit. The new value takes effect without
+    /// a restart.
+    OfThreads,
 }
 
 /// Returns the effect of changing the named setting on a running broker.
@@ -103,10 +100,16 @@ pub fn reconfiguration(name: &str) -> Reconfiguration {
         Some((_, of_topic)) => Reconfiguration::OfTopics(of_topic),
         None if [VERIFICATION, PRODUCER_EXPIRATION].contains(&name) => Reconfiguration::OfProducers,
         None if ThrottleSide::is_rate_setting(name) => Reconfiguration::OfReplication,
+        None if ThreadConfig::is_dynamic(name) => Reconfiguration::OfThreads,
         None if UNMODELLED.contains(&name) => Reconfiguration::NotHere,
         None if UNMODELLED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => Reconfiguration::NotHere,
         None => Reconfiguration::Refused,
     }
+}
+
+/// Returns whether a dynamic change of the named broker setting is also simulated in ZooKeeper mode.
+pub fn is_dynamic_with_zookeeper(name: &str) -> bool {
+    matches!(reconfiguration(name), Reconfiguration::OfReplication | Reconfiguration::OfThreads)
 }
 
 impl TransactionConfig {
@@ -145,7 +148,8 @@ mod tests {
     #[test]
     fn settings_that_need_a_restart_are_refused() {
         assert_eq!(reconfiguration("log.segment.bytes"), Reconfiguration::OfTopics("segment.bytes"));
-        assert_eq!(reconfiguration("num.io.threads"), Reconfiguration::NotHere);
+        assert_eq!(reconfiguration("num.io.threads"), Reconfiguration::OfThreads);
+        assert_eq!(reconfiguration("background.threads"), Reconfiguration::NotHere);
         assert_eq!(reconfiguration("num.partitions"), Reconfiguration::Refused);
         assert_eq!(reconfiguration("sasl.jaas.config"), Reconfiguration::NotHere);
         assert_eq!(reconfiguration("sasl.server.max.receive.size"), Reconfiguration::Refused);

@@ -40,7 +40,7 @@ pub use cleaner::{CleanerConfig, Ratio};
 pub use consumer::{ConsumerConfig, GroupConfig, OffsetReset};
 pub use counterpart::{counterpart, is_of_other_control_plane};
 pub use definition::{DefaultValue, Definition, ValueType};
-pub use dynamic::{Reconfiguration, reconfiguration};
+pub use dynamic::{Reconfiguration, is_dynamic_with_zookeeper, reconfiguration};
 pub use log_dirs::LogDirsConfig;
 pub(crate) use log_dirs::ONLY_DIRECTORY;
 pub use prefixed::is_passed_on;

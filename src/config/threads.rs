@@ -4,7 +4,9 @@
 //! code that runs the broker and models its threads.
 
 use super::ConfigError;
-use super::values::{Values, settings};
+use super::values::{Values, parse_number, settings};
+use crate::era::{Era, Release};
+use crate::ids::BrokerId;
 use crate::time::Micros;
 use std::sync::Arc;
 
@@ -61,6 +63,63 @@ impl ThreadConfig {
     /// The settings that limit connections. They can be changed on a running broker.
     pub const CONNECTION_LIMITS: &[&str] =
         &["max.connections", "max.connections.per.ip", "max.connection.creation.rate"];
+
+    /// Returns whether `name` is the size of a thread pool or a connection limit, which can change without a restart.
+    pub fn is_dynamic(name: &str) -> bool {
+        ThreadConfig::POOLS.contains(&name) || ThreadConfig::CONNECTION_LIMITS.contains(&name)
+    }
+
+    /// Returns whether a release can change this dynamic thread setting without a restart. Thread pools are dynamic from
+    /// 1.1 (KIP-226), and `max.connections.per.ip` from 2.1 (KIP-308).
+    pub fn is_dynamic_in(name: &str, era: &Era) -> bool {
+        const POOLS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 1, 0), true)];
+        const LIMITS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];
+        era.release.look_up(if ThreadConfig::POOLS.contains(&name) { POOLS } else { LIMITS }) == Some(&true)
+    }
+
+    /// Returns these static settings with a broker's dynamic settings applied. `setting` looks up a dynamic setting of
+    /// one broker, or with `None`, the cluster-wide default. The broker's own value takes precedence.
+    pub(crate) fn with_dynamic<'a>(
+        &self,
+        broker: BrokerId,
+        setting: impl Fn(Option<BrokerId>, &str) -> Option<&'a str>,
+    ) -> ThreadConfig {
+        let mut changed = self.clone();
+        for (name, field) in [
+            ("num.network.threads", &mut changed.network_threads),
+            ("num.io.threads", &mut changed.io_threads),
+            ("num.recovery.threads.per.data.dir", &mut changed.recovery_threads),
+            ("max.connections", &mut changed.max_connections),
+            ("max.connections.per.ip", &mut changed.max_connections_per_ip),
+            ("max.connection.creation.rate", &mut changed.max_connection_creation_rate),
+        ] {
+            let value = setting(Some(broker), name).or_else(|| setting(None, name));
+            *field = value.and_then(parse_number).unwrap_or(*field);
+        }
+        changed
+    }
+
+    /// Checks that each thread pool can be resized to its size in `new` (`DynamicThreadPool`). One change may at most
+    /// halve or double a pool. The error is Kafka's message.
+    pub(crate) fn validate_resize(&self, new: &ThreadConfig) -> Result<(), String> {
+        let sizes =
+            |config: &ThreadConfig| [config.network_threads, config.io_threads, config.recovery_threads];
+        for ((name, old), new) in ThreadConfig::POOLS.iter().zip(sizes(self)).zip(sizes(new)) {
+            let requirement = if new == 0 {
+                "be at least 1".to_owned()
+            } else if new < old / 2 {
+                format!("be at least half the current value {old}")
+            } else if new > old.saturating_mul(2) {
+                format!("not be greater than double the current value {old}")
+            } else {
+                continue;
+            };
+            return Err(format!(
+                "Dynamic thread count update validation failed for {name}={new}, value should {requirement}"
+            ));
+        }
+        Ok(())
+    }
 
     /// Reads the thread settings from the settings of a broker.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<ThreadConfig, ConfigError> {

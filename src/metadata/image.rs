@@ -277,6 +277,12 @@ impl MetadataImage {
         self.configs.get(&(ConfigResourceType::Topic, topic.name().into()))
     }
 
+    /// Returns a dynamic setting of one broker, or the cluster-wide default if `broker` is `None`.
+    pub(crate) fn broker_setting(&self, broker: Option<BrokerId>, name: &str) -> Option<&str> {
+        let resource = broker.map_or(String::new(), |broker| broker.to_string());
+        Some(&**self.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()))?.get(name)?)
+    }
+
     /// Returns the client quotas, each with the name of its entity, such as `clients/<default>`. The simulator stores
     /// them as the settings of a resource of unknown type, where Kafka has a ClientQuotaRecord.
     pub fn client_quotas(&self) -> impl Iterator<Item = (&Arc<str>, &Settings)> {

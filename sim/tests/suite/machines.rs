@@ -141,3 +141,39 @@ fn producer_state_fills_the_heap_until_it_expires() {
         json!({ "producer.id.expiration.ms": 1000, "producer.id.expiration.check.interval.ms": 1000 });
     assert!(four_producers(short, &[]));
 }
+
+#[test]
+fn set_broker_changes_thread_pools_and_connection_limits() {
+    let set = |settings: Value| json!({ "set_broker": { "settings": settings } });
+    let set_own = |value: Value| json!({ "set_broker": { "broker": "broker-1", "settings": { "num.io.threads": value } } });
+    let wait = json!({ "run_for": "20s" });
+    for release in ["2.8", "4.4"] {
+        let threads = |steps: &[Value]| {
+            let result = played(release, &json!({}), &[&[machines(json!({}))], steps].concat())?;
+            let all = result.world.nodes.brokers().map(|(_, broker)| broker.threads());
+            Ok::<Vec<_>, String>(
+                all.map(|of| (of.io_threads, of.network_threads, of.max_connections)).collect(),
+            )
+        };
+        let mut steps = vec![
+            set(json!({ "num.io.threads": 16, "num.network.threads": 1, "max.connections": 100 })),
+            wait.clone(),
+            set_own(json!(32)),
+            json!({ "kill": "broker-1" }),
+            wait.clone(),
+            json!({ "restart": "broker-1" }),
+            wait.clone(),
+        ];
+        assert_eq!(threads(&steps), Ok(vec![(16, 1, 100), (32, 1, 100)]), "{release}");
+        steps.push(set_own(Value::Null));
+        assert_eq!(threads(&steps), Ok(vec![(16, 1, 100); 2]), "{release}");
+
+        assert_fails(threads(&[set_own(json!(17))]), "not be greater than double the current value 8");
+        let mut too_few = set(json!({ "num.io.threads": 3 }));
+        too_few["set_broker"]["refused"] = json!("INVALID_REQUEST");
+        assert_eq!(threads(&[too_few]).map(|all| all[0].0), Ok(8), "{release}");
+    }
+    let resize = set(json!({ "num.io.threads": 4 }));
+    assert_fails(validated("1.0", &json!({}), &[machines(json!({})), resize.clone()]), "without a restart");
+    assert_fails(validated("4.4", &json!({}), &[resize]), "{\"machines\": {");
+}

@@ -175,7 +175,8 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
 fn affected_kinds(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
     // Clients also have `connections.max.idle.ms`. Without a target, that setting is for the clients and not for the
     // brokers' threads.
-    let is_of_threads = |kind| kind == ConfigKind::Broker && config::ThreadConfig::SETTINGS.contains(&setting);
+    let is_of_threads =
+        |kind| kind == ConfigKind::Broker && config::ThreadConfig::SETTINGS.contains(&setting);
     let effective =
         kinds.iter().copied().filter(|kind| config::has_an_effect(*kind, setting) && !is_of_threads(*kind));
     let effective: Vec<ConfigKind> = effective.collect();

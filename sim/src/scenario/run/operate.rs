@@ -95,48 +95,41 @@ impl Runner<'_> {
             self.world.command(self.operator, command);
             return Ok(());
         }
-        match refused {
-            Some(error) => self.operate_expecting_error(command, error, at.step),
-            None => self.operate(command, at.step),
-        }
+        let outcome = self.run_operator_command(command, at.step)?;
+        self.expect_outcome(outcome, refused, at.step)
     }
 
     /// Runs an admin command and waits until it completes.
     pub fn operate(&mut self, command: Command, path: &Path) -> Result<(), Stop> {
-        match self.run_operator_command(command, path)? {
-            Ok(()) => Ok(()),
-            Err(refused) => {
-                let error = refused.name(self.era);
-                let what = format!(
-                    "the admin command was refused with {error}: {message}",
-                    message = refused.message
-                );
-                Err(Stop::Unmet(Unmet { what, instead: Vec::new(), place: self.place(path) }))
-            }
-        }
+        let outcome = self.run_operator_command(command, path)?;
+        self.expect_outcome(outcome, None, path)
     }
 
-    /// Runs an admin command, and checks that it fails with the Kafka error named `error`.
-    fn operate_expecting_error(&mut self, command: Command, error: &str, path: &Path) -> Result<(), Stop> {
-        let said = self.run_operator_command(command, path)?;
-        let instead = match said {
-            Err(refused) if refused.newest_name() == error => {
-                self.heading(&format!(
-                    "refused: {kafka_error_name}: {error_message}",
-                    kafka_error_name = refused.name(self.era),
-                    error_message = refused.message
-                ));
+    /// Checks that an admin command has succeeded or, if `expected` is given, has failed with that Kafka error.
+    pub(in crate::scenario) fn expect_outcome(
+        &mut self,
+        outcome: Result<(), OperatorError>,
+        expected: Option<&str>,
+        path: &Path,
+    ) -> Result<(), Stop> {
+        let was_refused =
+            |error: &str, message: &str| format!("the admin command was refused with {error}: {message}");
+        let (what, instead) = match (outcome, expected) {
+            (Ok(()), None) => return Ok(()),
+            (Err(refused), None) => (was_refused(refused.name(self.era), &refused.message), Vec::new()),
+            (Err(refused), Some(error)) if refused.newest_name() == error => {
+                self.heading(&format!("refused: {}: {}", refused.name(self.era), refused.message));
                 return Ok(());
             }
-            Err(refused) => format!(
-                "the admin command was refused with {error}: {message}",
-                error = refused.newest_name(),
-                message = refused.message
-            ),
-            Ok(()) => "the admin command succeeded".to_owned(),
+            (outcome, Some(error)) => {
+                let instead = match outcome {
+                    Err(refused) => was_refused(refused.newest_name(), &refused.message),
+                    Ok(()) => "the admin command succeeded".to_owned(),
+                };
+                (format!("expected the admin command to be refused with {error}"), vec![instead])
+            }
         };
-        let what = format!("expected the admin command to be refused with {error}");
-        Err(Stop::Unmet(Unmet { what, instead: vec![instead], place: self.place(path) }))
+        Err(Stop::Unmet(Unmet { what, instead, place: self.place(path) }))
     }
 
     fn run_operator_command(

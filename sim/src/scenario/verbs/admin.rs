@@ -5,24 +5,27 @@ use super::operators::known_refusal;
 use super::{Verb, verb};
 use crate::scenario::check::mentions::{NodeKinds, partition_at, partitions, role};
 use crate::scenario::check::settings::SettingsCheck;
+use crate::scenario::check::threads::{UNLIMITED, check_value};
 use crate::scenario::check::worlds::{Cluster, needs_api};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, Runner, Stop};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::Sentence;
+use crate::scenario::text::slips::MACHINES_STEP;
 use crate::scenario::text::strict::objects;
 use crate::scenario::words::{Many, Partition, Role, Setting, Table};
 use crate::world::control_plane::Settings;
 use kafka::command::Command;
-use kafka::config::{Reconfiguration, ThrottleSide, reconfiguration};
-use kafka::ids::{BrokerId, TopicPartition};
+use kafka::config::{Reconfiguration, ThreadConfig, is_dynamic_with_zookeeper, reconfiguration};
+use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::metadata::fields::ConfigResourceType;
 use kafka::metadata::image::MetadataImage;
 use kafka::zookeeper::znode::{ZnodeData, broker_config_path};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// A change of dynamic broker settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -171,13 +174,33 @@ impl Verb<SetBroker> for verb::SetBroker {
                 return Err((path.key("settings").name(name), Problem::new(what).help(help)));
             }
         }
-        set.broker
-            .as_ref()
-            .map_or(Ok(()), |broker| role(names, broker, NodeKinds::Brokers, &path.key("broker")))
+        if let Some(broker) = &set.broker {
+            role(names, broker, NodeKinds::Brokers, &path.key("broker"))?;
+        }
+        let has_machine = match &set.broker {
+            Some(Role::Node(name)) => names.with_machine.contains(name),
+            _ => !names.with_machine.is_empty(),
+        };
+        for (name, value) in set.settings.0.iter().filter(|(name, _)| ThreadConfig::is_dynamic(name)) {
+            if !has_machine {
+                let problem = Problem::new(format!("a change of `{name}` has no effect: {UNLIMITED}"));
+                return Err((path.key("settings").name(name), problem.help(MACHINES_STEP)));
+            }
+            if let Some(Setting(value)) = value {
+                check_value(name, value).map_err(|problem| (path.key("settings").key(name), problem))?;
+            }
+        }
+        Ok(())
     }
 
     fn exists(set: &SetBroker, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        if cluster.has_quorum || set.settings.names().all(ThrottleSide::is_rate_setting) {
+        let is_static =
+            |name: &&str| ThreadConfig::is_dynamic(name) && !ThreadConfig::is_dynamic_in(name, cluster.era);
+        if let Some(name) = set.settings.names().find(is_static) {
+            let what = format!("Kafka {} cannot change `{name}` without a restart", cluster.era);
+            return Err(Problem::new(what).help("set the value in `cluster.brokers` or `cluster.settings`"));
+        }
+        if cluster.has_quorum || set.settings.names().all(is_dynamic_with_zookeeper) {
             return Ok(());
         }
         let what = format!(
@@ -186,7 +209,7 @@ impl Verb<SetBroker> for verb::SetBroker {
         );
         Err(Problem::new(what)
             .help("to change the settings of a topic, use `set`, which works with both ZooKeeper and KRaft")
-            .help("with ZooKeeper, `set_broker` can change only the rates of replication throttles"))
+            .help("with ZooKeeper, `set_broker` can change only throttle rates, thread pools and connection limits"))
     }
 
     fn settings(set: &SetBroker, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
@@ -227,11 +250,20 @@ impl Verb<SetBroker> for verb::SetBroker {
         let settings = set.settings.0.iter();
         let settings =
             settings.map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));
-        let command = Command::AlterBrokerConfig {
-            broker: broker.as_ref().map(|(of, _)| *of),
-            settings: settings.collect(),
-        };
+        let settings: BTreeMap<_, _> = settings.collect();
+        let broker = broker.map(|(of, _)| of);
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
-        run.order(&text, command, refused, at)
+        // With ZooKeeper, the simulated tool writes the settings directly. Kafka's tool sends them to a broker, which
+        // validates them first. That broker's validation is therefore called here.
+        if run.world.nodes.has_zookeeper() {
+            let is_receiver = |(node, _): &(NodeId, _)| broker.is_none_or(|(_, named)| named == *node);
+            let receiver = run.world.nodes.brokers().find(is_receiver);
+            let of = broker.map(|(id, _)| id);
+            if let Some(Err(error)) = receiver.map(|(_, receiver)| receiver.validate_resize(of, &settings)) {
+                run.heading(&text);
+                return run.expect_outcome(Err(error), refused, at.step);
+            }
+        }
+        run.order(&text, Command::AlterBrokerConfig { broker, settings }, refused, at)
     }
 }

@@ -44,8 +44,8 @@ use std::borrow::Cow;
 
 // The argument types of the scenario steps.
 pub use {
-    admin::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*, machines::*,
-    messages::*, operators::*, quorum::*, records::*, throttles::*, time::*, transactions::*,
+    admin::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*,
+    machines::*, messages::*, operators::*, quorum::*, records::*, throttles::*, time::*, transactions::*,
 };
 
 /// The kind of action that a scenario step performs.
@@ -444,7 +444,7 @@ verbs! {
     /// later.
     ListReassignments(Vec<Partition>) = "list_reassignments", Operator;
     /// Changes the dynamic `settings` of one `broker`, or of all brokers. With ZooKeeper, only the rates of
-    /// replication throttles can be changed.
+    /// replication throttles, thread pools and connection limits can be changed.
     SetBroker(SetBroker) = "set_broker", Operator;
     /// Sets a `feature`, such as `metadata.version`, to a new `level`, as `kafka-features` does. To lower the level,
     /// also set `way` to `downgrade` or `unsafe-downgrade`. KRaft only.

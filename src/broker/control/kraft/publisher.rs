@@ -99,7 +99,10 @@ impl Configs {
                 match reconfiguration(name) {
                     Reconfiguration::OfTopics(name) => of_topics.push((name.to_owned(), value.to_string())),
                     Reconfiguration::OfProducers => of_producers.push((name.to_string(), value.to_string())),
-                    Reconfiguration::OfReplication | Reconfiguration::NotHere | Reconfiguration::Refused => {}
+                    Reconfiguration::OfReplication
+                    | Reconfiguration::OfThreads
+                    | Reconfiguration::NotHere
+                    | Reconfiguration::Refused => {}
                 }
             }
             self.is_reconfigured |= !of_topics.is_empty();
@@ -113,10 +116,8 @@ impl Configs {
             };
             dynamic_defaults.iter().fold(base.clone(), |base, set| base.with(&self.era, set).unwrap_or(base))
         });
-        let setting = |broker: Option<BrokerId>, name: &str| {
-            let resource = broker.map_or(String::new(), |broker| broker.to_string());
-            Some(&**image.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()))?.get(name)?)
-        };
+        let setting = |broker, name: &str| image.broker_setting(broker, name);
+        data.set_threads(setting);
         data.replicas.set_throttle_rates(setting, env);
         if transactions != data.config.transactions {
             Arc::make_mut(&mut data.config).transactions = transactions;

@@ -27,7 +27,6 @@ use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::{TopicConfigs, TopicRead};
 use crate::broker::data_plane::DataPlane;
 use crate::common::client_quota::{CLIENTS, Limits};
-use crate::common::znode::broker_entity;
 use crate::ids::BrokerEpoch;
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::node::{Env, ExitReason};
@@ -215,9 +214,8 @@ impl ZooKeeperControl {
                     data.set_client_quota(entity, Limits::read(settings, data.era.release));
                 } else {
                     Arc::make_mut(&mut self.configs).brokers.insert(entity, settings);
-                    let brokers = &self.configs.brokers;
-                    let setting =
-                        |broker, name: &str| Some(brokers.get(&*broker_entity(broker))?.get(name)?.as_str());
+                    let setting = |broker, name: &str| self.broker_setting(broker, name);
+                    data.set_threads(setting);
                     data.replicas.set_throttle_rates(setting, env);
                 }
             }

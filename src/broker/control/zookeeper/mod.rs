@@ -29,6 +29,7 @@ pub use requests::{CarriedOut, Control};
 
 use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::common::Component;
+use crate::common::znode::broker_entity;
 use crate::config::BrokerConfig;
 use crate::controller::KafkaController;
 use crate::era::Era;
@@ -110,6 +111,11 @@ impl ZooKeeperControl {
     /// Returns the last request from the controller that the broker has applied since it started.
     pub(in crate::broker) fn carried_out(&self) -> CarriedOut {
         self.requests.last
+    }
+
+    /// Returns a dynamic setting of one broker, or the cluster-wide default if `broker` is `None`.
+    pub(in crate::broker) fn broker_setting(&self, broker: Option<BrokerId>, name: &str) -> Option<&str> {
+        Some(self.configs.brokers.get(&*broker_entity(broker))?.get(name)?.as_str())
     }
 
     /// Returns whether the broker serves requests.

@@ -6,9 +6,9 @@
 //! 4. A notification can also name another entity, such as a client with quotas. Notifications are never removed, so a
 //!    broker that starts finds every such entity through them.
 //!
-//! Left out: configs of users; broker settings other than throttle rates; removal of notifications after 15 minutes;
-//! validation of a topic's config against the message format. An invalid config (which Kafka's tools refuse to write)
-//! is treated as empty.
+//! Left out: configs of users; broker settings other than throttle rates, thread pools and connection limits; removal
+//! of notifications after 15 minutes; validation of a topic's config against the message format. An invalid config
+//! (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
 use crate::config::TopicConfig;

@@ -1,0 +1,49 @@
+//! The current sizes of a broker's thread pools and its connection limits, which dynamic broker settings can change
+//! (`DynamicThreadPool`, `SocketServer.reconfigure`).
+//!
+//! The broker that receives a request to resize a pool validates it. Every broker then applies the stored settings.
+//!
+//! Left out: a second validation when a broker applies the settings; the settings of a single listener.
+
+use super::Broker;
+use super::control::ControlPlane;
+use super::data_plane::DataPlane;
+use crate::command::{OperatorError, refuse};
+use crate::config::ThreadConfig;
+use crate::error::KafkaError;
+use crate::ids::BrokerId;
+use std::collections::BTreeMap;
+
+impl DataPlane {
+    /// Applies the dynamic thread settings. `setting` looks up a dynamic setting of one broker, or with `None`, the
+    /// cluster-wide default.
+    pub(super) fn set_threads<'a>(&mut self, setting: impl Fn(Option<BrokerId>, &str) -> Option<&'a str>) {
+        self.threads = self.config.threads.with_dynamic(self.config.id, setting);
+    }
+}
+
+impl Broker {
+    /// Returns the current settings of the broker's socket server and thread pools.
+    pub fn threads(&self) -> &ThreadConfig {
+        &self.data.threads
+    }
+
+    /// Checks whether this broker accepts changes to the dynamic settings of the broker `of`, or with `None`, to the
+    /// cluster-wide defaults. A value of `None` removes a setting.
+    ///
+    /// # Errors
+    /// If the changes would more than halve or more than double one of this broker's thread pools.
+    pub fn validate_resize(
+        &self,
+        of: Option<BrokerId>,
+        changes: &BTreeMap<String, Option<String>>,
+    ) -> Result<(), OperatorError> {
+        let setting = |broker: Option<BrokerId>, name: &str| match (changes.get(name), &self.control) {
+            (Some(value), _) if broker == of => value.as_deref(),
+            (_, ControlPlane::ZooKeeper(control)) => control.broker_setting(broker, name),
+            (_, ControlPlane::KRaft(control)) => control.image().broker_setting(broker, name),
+        };
+        let new = self.data.config.threads.with_dynamic(self.id(), setting);
+        self.threads().validate_resize(&new).or_else(|message| refuse(KafkaError::InvalidRequest, message))
+    }
+}
