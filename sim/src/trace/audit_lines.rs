@@ -112,7 +112,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
     let unnamed = audit.records.with_removals().filter(|(record, _)| !record.is_named);
-    let (mut expired, mut compacted) = (0, 0);
+    let (mut expired, mut compacted, mut unconfirmed) = (0, 0, 0);
     let (mut sent, mut kept, mut aborted, mut open, mut waiting) = (0, 0, 0, 0, 0);
     for (record, removed) in unnamed {
         sent += record.sends;
@@ -123,6 +123,7 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
             Fate::Aborted => aborted += record.sends,
             Fate::Open => open += record.sends,
             Fate::Waiting => waiting += record.sends,
+            Fate::NotPromised => unconfirmed += record.sends,
             _ if record.fate.is_kept() => kept += record.sends,
             _ => {}
         }
@@ -174,6 +175,9 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
             if batch_count > 0 {
                 let _ = write!(out, "; {batch_count} removed by {retention_or_compaction}");
             }
+        }
+        if unconfirmed > 0 {
+            let _ = write!(out, "; {unconfirmed} unconfirmed may be there too");
         }
         if waiting > 0 {
             let _ =
