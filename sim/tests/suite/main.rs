@@ -75,6 +75,7 @@ mod shrink;
 mod slow_link;
 #[cfg(feature = "proptest")]
 mod strategies;
+mod threads;
 mod throttles;
 mod tidy;
 mod timings;
