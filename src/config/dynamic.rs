@@ -89,8 +89,8 @@ pub enum Reconfiguration {
     Refused,
     /// The changed broker setting is the rate of a replication throttle. The new rate takes effect without a restart.
     OfReplication,
-    /// The changed broker setting is the size of a thread pool or a connection limit. The new value takes effect without
-    /// a restart.
+    /// The changed broker setting is the size of a thread pool or a connection limit. The new value takes effect
+    /// without a restart.
     OfThreads,
 }
 

@@ -69,8 +69,8 @@ impl ThreadConfig {
         ThreadConfig::POOLS.contains(&name) || ThreadConfig::CONNECTION_LIMITS.contains(&name)
     }
 
-    /// Returns whether a release can change this dynamic thread setting without a restart. Thread pools are dynamic from
-    /// 1.1 (KIP-226), and `max.connections.per.ip` from 2.1 (KIP-308).
+    /// Returns whether a release can change this dynamic thread setting without a restart. Thread pools are dynamic
+    /// from 1.1 (KIP-226), and `max.connections.per.ip` from 2.1 (KIP-308).
     pub fn is_dynamic_in(name: &str, era: &Era) -> bool {
         const POOLS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 1, 0), true)];
         const LIMITS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];

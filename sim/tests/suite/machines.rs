@@ -32,6 +32,8 @@ fn played(release: &str, settings: &Value, steps: &[Value]) -> Result<RunResult,
 
 fn assert_fails<T>(result: Result<T, String>, expected: &str) {
     let error = result.err().unwrap_or_else(|| panic!("no error, but expected: {expected}"));
+    // A rendered error is wrapped, so a line break can replace any space.
+    let error = error.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(error.contains(expected), "{error}\nexpected: {expected}");
 }
 
@@ -130,7 +132,7 @@ fn producer_state_fills_the_heap_until_it_expires() {
                 json!({ "restart": "producer-1" }),
             ]);
         }
-        let result = played("4.4", &settings, &[&steps, then].concat()).expect("the run ends");
+        let result = played("4.4", &settings, &[&steps[..], then].concat()).expect("the run ends");
         result.world.nodes.brokers().count() == 2
     };
     let restart = [json!({ "age": "2d" }), json!({ "restart": "broker-0" }), json!({ "run_for": "20s" })];
@@ -145,11 +147,14 @@ fn producer_state_fills_the_heap_until_it_expires() {
 #[test]
 fn set_broker_changes_thread_pools_and_connection_limits() {
     let set = |settings: Value| json!({ "set_broker": { "settings": settings } });
-    let set_own = |value: Value| json!({ "set_broker": { "broker": "broker-1", "settings": { "num.io.threads": value } } });
+    let set_own = |value: Value| {
+        let settings = json!({ "num.io.threads": value });
+        json!({ "set_broker": { "broker": "broker-1", "settings": settings } })
+    };
     let wait = json!({ "run_for": "20s" });
     for release in ["2.8", "4.4"] {
         let threads = |steps: &[Value]| {
-            let result = played(release, &json!({}), &[&[machines(json!({}))], steps].concat())?;
+            let result = played(release, &json!({}), &[&[machines(json!({}))][..], steps].concat())?;
             let all = result.world.nodes.brokers().map(|(_, broker)| broker.threads());
             Ok::<Vec<_>, String>(
                 all.map(|of| (of.io_threads, of.network_threads, of.max_connections)).collect(),
