@@ -9,7 +9,8 @@
 //! 4. The thread waits for the disk if the step's writes need it. Meanwhile it holds the locks of the changed logs.
 //! 5. It uses the CPU for the responses of the step, including those of delayed requests that the step completed.
 //!
-//! Left out: Kafka also holds a log's lock while it validates the records; the callback queue of transaction checks.
+//! Left out: Kafka also holds a log's lock while it validates the records; the callback queue of transaction checks. A
+//! delayed request that a step completes waits for that step's disk work, even beyond its own timeout.
 
 use super::pool::CONTROL_PLANE;
 use super::storage::DiskWork;
@@ -215,6 +216,7 @@ impl Server {
     }
 
     fn on_handler_has_written(&mut self, handler: usize) {
+        self.check_queue_time();
         let since = self.handlers.set_activity(handler, Activity::Cpu, self.now);
         let rest =
             self.handlers[handler].rest.as_mut().expect("a handler thread uses the disk after its step");

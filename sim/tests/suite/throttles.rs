@@ -226,7 +226,7 @@ fn invalid_throttles_are_rejected_before_the_run() {
         (json!({ "throttle": { "rate": 1, "reassign": { "t-1": [0] } } }), "t-1"),
         (json!({ "set_broker": { "settings": { LEADER_RATE: 1, "log.roll.ms": 1 } } }), "only with KRaft"),
     ] {
-        let problem = scenario("2.8", json!({}), &[step]).err().expect("an error").render(false);
+        let problem = scenario("2.8", json!({}), &[step]).expect_err("an error").render(false);
         assert!(problem.contains(expected), "{problem}");
     }
 }
