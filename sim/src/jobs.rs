@@ -7,7 +7,7 @@
 use crate::shrink::Progress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -117,6 +117,23 @@ pub fn with_spinner<T>(says: &str, job: impl FnOnce() -> T) -> T {
         let _done = done;
         job()
     })
+}
+
+/// Runs one job, and shows a progress bar if the job takes longer than a second. The job counts up to `total` in
+/// `done`.
+pub fn with_progress<T>(total: u64, done: &AtomicU64, job: impl FnOnce() -> T) -> T {
+    let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::hidden());
+    let style = ProgressStyle::with_template("{bar:40} {percent}% done, {eta} left");
+    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+    let update = || {
+        if bar.is_hidden() && bar.elapsed() > PROGRESS_DELAY {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+        }
+        bar.set_position(done.load(Ordering::Relaxed));
+    };
+    let result = sampled(TICK, update, job);
+    bar.finish_and_clear();
+    result
 }
 
 /// Runs `job` and returns its result. While the job runs, a second thread periodically calls the callback `look`, for

@@ -75,6 +75,8 @@ pub mod moments;
 pub mod museum;
 pub mod net;
 pub mod outages;
+#[cfg(feature = "cli")]
+mod perf;
 pub mod playground;
 #[cfg(not(target_family = "wasm"))]
 mod processors;

@@ -43,6 +43,8 @@ pub struct Accumulator {
     filled: Vec<TopicPartition>,
     /// The approximate memory use of the queued batches, in bytes.
     pub held: u64,
+    /// How much of `buffer.memory` the queued batches use, apart from what open batches have above `batch.size`.
+    allocated: u64,
     /// The id of the `send()` call that most recently appended records, and the partition that it appended them to.
     newest: Option<(SendId, TopicPartition)>,
     /// The partition whose batch goes first into the next Produce request. The sender sets this before each request
@@ -55,6 +57,11 @@ const BATCH: u64 = 400;
 
 fn held_by(batch: &ProducerBatch) -> u64 {
     BATCH + batch.records.size()
+}
+
+/// Returns how much of `buffer.memory` a batch uses. An open batch counts as `batch.size`.
+fn allocated_for(batch: &ProducerBatch, shape: Shape) -> u64 {
+    batch.records.size().max(shape.batch_size)
 }
 
 /// The queue of one partition.
@@ -104,6 +111,7 @@ impl Accumulator {
             queues: PartitionMap::default(),
             filled: Vec::new(),
             held: 0,
+            allocated: 0,
             drain_from: None,
             newest: None,
         }
@@ -133,9 +141,24 @@ impl Accumulator {
         self.filled.retain(|partition| queues.get(*partition).is_some_and(|queue| !queue.batches.is_empty()));
     }
 
+    /// Updates the totals and the list of non-empty queues after batches were removed from their queues.
+    fn on_removed(&mut self, batches: &[ProducerBatch]) {
+        self.held -= batches.iter().map(held_by).sum::<u64>();
+        self.allocated -= batches.iter().map(|batch| allocated_for(batch, self.shape)).sum::<u64>();
+        self.forget_empty();
+    }
+
+    /// Returns how much of `buffer.memory` the queued batches use. The time that this takes does not depend on the
+    /// length of the queues, because only the last batch of a queue is open.
+    pub(super) fn buffer_memory(&self) -> u64 {
+        let open = self.filled().filter_map(|(_, queue)| queue.batches.back()?.open.as_deref());
+        self.allocated + open.map(|open| open.size().saturating_sub(self.shape.batch_size)).sum::<u64>()
+    }
+
     /// Adds a batch to the back of its partition's queue.
     pub fn append(&mut self, batch: ProducerBatch) {
         self.held += held_by(&batch);
+        self.allocated += allocated_for(&batch, self.shape);
         let queue = self.fill(batch.partition);
         queue.retries += usize::from(batch.attempts > 0);
         queue.batches.push_back(batch);
@@ -178,8 +201,10 @@ impl Accumulator {
                 if let Some(last) = queue.batches.back_mut().filter(|last| last.open.is_some()) {
                     ratios.observe(partition.topic, last.close());
                     self.held += last.records.size();
+                    self.allocated += allocated_for(last, shape) - shape.batch_size;
                 }
                 self.held += BATCH;
+                self.allocated += shape.batch_size;
                 let part = Part { send, piece: (pieces, 0), first: 0 };
                 let open = OpenBatch::new(shape, ratios.expected(partition.topic));
                 queue.batches.push_back(ProducerBatch::begin(part, partition, open, now));
@@ -213,6 +238,7 @@ impl Accumulator {
     /// Puts a batch back for a retry: at the front of its queue, but after batches with a lower sequence number.
     pub fn reenqueue(&mut self, batch: ProducerBatch) {
         self.held += held_by(&batch);
+        self.allocated += allocated_for(&batch, self.shape);
         let queue = self.fill(batch.partition);
         queue.retries += usize::from(batch.attempts > 0);
         let is_before = |other: &&ProducerBatch| (0..batch.sequence()).contains(&other.sequence());
@@ -222,7 +248,7 @@ impl Accumulator {
 
     /// Removes and returns all batches, by partition and oldest first.
     pub fn take_all(&mut self) -> Vec<ProducerBatch> {
-        self.held = 0;
+        (self.held, self.allocated) = (0, 0);
         let mut taken = Vec::new();
         for partition in self.filled.drain(..) {
             let queue = self.queues.get_mut(partition).expect("every partition in `filled` has a queue");
@@ -242,8 +268,7 @@ impl Accumulator {
             queue.batches = numbered;
             taken.extend(others);
         }
-        self.held -= taken.iter().map(held_by).sum::<u64>();
-        self.forget_empty();
+        self.on_removed(&taken);
         taken
     }
 
@@ -356,6 +381,7 @@ impl Accumulator {
             size += next;
             drained.extend(queue.pop().map(|mut batch| {
                 self.held -= held_by(&batch);
+                self.allocated -= allocated_for(&batch, self.shape);
                 self.ratios.observe(partition.topic, batch.close());
                 batch
             }));
@@ -381,8 +407,7 @@ impl Accumulator {
             }
         }
         if !expired.is_empty() {
-            self.held -= expired.iter().map(held_by).sum::<u64>();
-            self.forget_empty();
+            self.on_removed(&expired);
         }
         expired
     }

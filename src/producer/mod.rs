@@ -232,6 +232,11 @@ impl Producer {
         self.accumulator.held + self.held_by_blocked
     }
 
+    /// Returns whether the application is blocked in `send()`, for example because `buffer.memory` is full.
+    pub fn is_blocked(&self) -> bool {
+        self.hangs || !self.blocked.is_empty()
+    }
+
     /// Whether any batch is still queued or in flight.
     fn has_batches(&self) -> bool {
         self.accumulator.all().next().is_some()
@@ -443,7 +448,7 @@ impl Producer {
     fn count_memory(&self) -> u64 {
         let batch_size = u64::from(self.config.batch_size);
         let in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
-        in_flight.chain(self.accumulator.all()).map(|batch| batch.size().max(batch_size)).sum()
+        in_flight.map(|batch| batch.size().max(batch_size)).sum::<u64>() + self.accumulator.buffer_memory()
     }
 
     /// Passes a network event to the producer's `NetworkClient`. If the event is a response to a request, returns that

@@ -9,6 +9,7 @@ use super::options::{
     Overrides, Settings, Which, Workers, event, futures, lines, moments, part, seed, seeds, settings, time,
     trials, wall_time,
 };
+use super::perf::Perf;
 use super::sum::Sum;
 use super::view::View;
 use crate::explore::parts::Part;
@@ -43,6 +44,7 @@ use std::time::Duration;
   trial eras --list                                     list what changed from release to release
   trial sweep replication/min-isr --set min.insync.replicas=1,2
                                                         compare the values of a setting
+  trial perf --num-records 1000000 --record-size 1000   estimate the throughput, and name the bottleneck
   trial shrink truncation/high-watermark -o small.json  find the smallest scenario with the same failure
   trial why small.json                                  explain a failure, and what would have prevented it
   trial new my-scenario --incident rolling-restart      create a scenario file from a template
@@ -95,6 +97,8 @@ pub enum Command {
     Follow(Follow),
     /// Run a scenario with several values of a setting, and compare the results.
     Sweep(Sweep),
+    /// Run Kafka's producer or consumer performance test on a model of the machines, and name the bottleneck.
+    Perf(Box<Perf>),
     /// Find the smallest scenario that has the same failure, with the same cause.
     Shrink(Shrink),
     /// Explain a scenario's failure: the events that led to it, what would prevent it, and when it became likely.

@@ -27,6 +27,7 @@ mod new;
 mod one_run;
 mod options;
 mod out;
+mod perf;
 mod replay;
 mod reproduce;
 mod run;
@@ -100,6 +101,7 @@ pub fn main() -> ExitCode {
         Command::Why(why) => why::why(why, &mut out),
         Command::Disk(disk) => disk::disk(disk, &mut out),
         Command::Follow(follow) => follow::follow(follow, &mut out),
+        Command::Perf(perf) => perf::perf(perf, &mut out),
         Command::Schema => {
             out.text(&crate::scenario::file::schema());
             Ok(Outcome::AsExpected)

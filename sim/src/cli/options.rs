@@ -107,7 +107,8 @@ pub fn lines(text: &str) -> Result<usize, String> {
     whole(text, 0..=u64::from(u32::MAX)).map(|number| number as usize)
 }
 
-fn whole(text: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
+/// Parses a whole number within `range`.
+pub fn whole(text: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
     let number = text.parse::<u64>().ok().filter(|number| range.contains(number));
     let (min, max) = range.into_inner();
     number.ok_or_else(|| format!("expected a whole number from {min} to {max}"))

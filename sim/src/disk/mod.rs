@@ -33,6 +33,8 @@ mod volumes;
 pub mod write_back;
 
 pub use crate::world::spec::Journal;
+#[cfg(feature = "cli")]
+pub(crate) use packed::blank;
 pub use volumes::VolumeFault;
 
 use crate::world::facts::{DiskFault, Survives};

@@ -18,7 +18,7 @@ use kafka::log::compression::CompressionType;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The number of appends to a file that are stored and compressed together as one chunk. It is small for two reasons: a
@@ -43,6 +43,19 @@ const LONG: u64 = 512 * 1024;
 /// The compression codec for chunks of simulated files. The fastest codec is good enough: the data is rarely read
 /// again, and one producer's batches are very similar.
 const COMPRESSION: CompressionType = CompressionType::Snappy;
+
+/// The buffer of zeros that all results of [`blank`] share.
+static ZEROS: OnceLock<&'static [u8]> = OnceLock::new();
+
+/// Returns `length` zeros, which take no memory of their own in a file. Returns `None` if `length` is above 16 MiB.
+pub(crate) fn blank(length: usize) -> Option<Bytes> {
+    ZEROS.get_or_init(|| vec![0; 16 << 20].leak()).get(..length).map(Bytes::from_static)
+}
+
+/// Returns whether the bytes come from [`blank`].
+fn is_blank(bytes: &Bytes) -> bool {
+    ZEROS.get().is_some_and(|zeros| std::ptr::eq(zeros.as_ptr(), bytes.as_ptr()))
+}
 
 /// A section of a simulated file that holds the data of [`CHUNK`] consecutive appends. It may be compressed.
 #[derive(Clone, Debug)]
@@ -133,6 +146,9 @@ impl Chunk {
     /// bytes into the file.
     pub fn pack(&mut self) {
         let Chunk::Loose(pieces) = self else { return };
+        if is_blank(&pieces[0].extent.body) {
+            return;
+        }
         let (start, length) =
             (pieces[0].start, pieces.iter().map(|piece| piece.extent.length()).sum::<u64>());
         if length > SMALL * pieces.len() as u64 {

@@ -4,7 +4,7 @@
 use super::encoding::EventKind;
 use super::work::{Item, Work};
 use super::{Kernel, Pending};
-use crate::load::{Action, Client, Inbound, MachineSpec, Outgoing, Server, Usage};
+use crate::load::{Action, Client, Inbound, MachineSpec, Measurement, Outgoing, RequestTimes, Server, Usage};
 use crate::net::Packet;
 use crate::net::connection::{AcceptorEnd, Direction, OpenerEnd};
 use crate::world::World;
@@ -66,6 +66,21 @@ impl World {
     pub(crate) fn usage(&self, node: NodeId) -> Option<Usage> {
         let server = self.kernel.machines[usize::from(node.0)].server.as_ref()?;
         (self.nodes.slot(node).status != Status::Down).then(|| server.usage(self.nodes.now))
+    }
+
+    /// Returns the broker and the times of each request that was completed since the previous call. The first call
+    /// starts the collection.
+    pub(crate) fn take_request_times(&mut self) -> Vec<(NodeId, RequestTimes)> {
+        self.kernel.scratch.request_times.replace(Vec::new()).unwrap_or_default()
+    }
+
+    /// Returns whether a broker is running, has loaded its logs, and has applied all changes of leaders and ISRs.
+    pub(crate) fn is_serving(&self, node: NodeId) -> bool {
+        let machine = &self.kernel.machines[usize::from(node.0)];
+        // Every step keeps a broker busy for a microsecond. Loading logs takes longer.
+        self.nodes.broker(node).is_some_and(|broker| broker.is_serving())
+            && machine.busy_until.since(self.nodes.now).0 <= 1
+            && machine.server.as_ref().is_none_or(|server| !server.changes_partitions())
     }
 
     fn client(&self, node: NodeId, channel: Channel) -> Client {
@@ -208,6 +223,11 @@ impl World {
             })),
             Action::Measure(measurement) => {
                 self.metrics.on_measurement(now, node, &measurement);
+                if let (Some(all), Measurement::Request(times)) =
+                    (&mut self.kernel.scratch.request_times, measurement)
+                {
+                    all.push((node, times));
+                }
                 None
             }
         }

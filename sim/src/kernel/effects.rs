@@ -121,13 +121,14 @@ impl World {
         let network = &mut self.kernel.network;
         let Replied::Sent(serving) = network.reply(node, to) else { return };
         if serving.expects_answer {
-            assert!(
-                response.api().is_some(),
-                "{node} sends an empty response to {to:?}, which expects a response"
-            );
             let (opener, channel) = network
                 .as_accepted(to.connection)
                 .expect("the connection is open, because the request on it was just handled");
+            // A custom process may ask for the empty response to a request with `acks=0`.
+            assert!(
+                response.api().is_some() || matches!(*self.nodes.slot(opener).process, Process::Custom(_)),
+                "{node} sends an empty response to {to:?}, which expects a response"
+            );
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
             if self.is_watched() {
                 for event in send_events(verdict) {

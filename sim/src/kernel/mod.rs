@@ -109,6 +109,8 @@ pub(crate) struct Scratch {
     pub ended: Option<(NodeId, Arc<Process>)>,
     /// The KRaft controller that handled an input, such as a request, during the current simulation event, if any.
     pub controller: Option<NodeId>,
+    /// The completed requests of described brokers that `trial perf` has not read yet. `None` in any other run.
+    pub request_times: Option<Vec<(NodeId, crate::load::RequestTimes)>>,
 }
 
 /// An entry of the event queue.

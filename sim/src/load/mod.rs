@@ -294,6 +294,11 @@ impl Server {
         self.is_exiting || (self.is_closing && self.serves(channel))
     }
 
+    /// Returns whether the broker is still applying a change of leaders or ISRs.
+    pub fn changes_partitions(&self) -> bool {
+        !self.partition_changes.is_empty()
+    }
+
     /// Takes an input that needs a network thread or a replica fetcher thread. Returns any other input, which the
     /// broker must handle at once. `channel` is the channel on which a request or a response arrived.
     pub fn offer(&mut self, item: Item, channel: Option<Channel>, now: Time) -> Option<Item> {

@@ -58,6 +58,7 @@ mod output;
 mod pages;
 mod partitioner;
 mod parts;
+mod perf;
 mod plain_words;
 mod plan_sweep;
 mod planted;

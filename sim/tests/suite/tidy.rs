@@ -194,6 +194,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["upgrade"],
     &["inspect"],
     &["follow"],
+    &["perf"],
     &["cli"],
     &["library"],
     &["lib", "main"],

@@ -9,8 +9,11 @@ use super::{Runner, Stop, Unmet};
 use crate::kernel::changes::LooksAt;
 use crate::scenario::cluster::TopicSpec;
 use crate::scenario::look::Look;
+use crate::scenario::problem::Problem;
 use crate::scenario::settings::pairs;
 use crate::scenario::source::Path;
+use crate::scenario::validate::ValidScenario;
+use crate::world::World;
 use kafka::broker::view::Role;
 use kafka::command::{Command, Placement, StartAt};
 use kafka::ids::{BrokerId, Topic, TopicPartition};
@@ -104,6 +107,24 @@ impl Runner<'_> {
             seconds = PATIENCE.0 / 1_000_000
         );
         Err(Stop::Unmet(Unmet { what, instead, place: self.place(path) }))
+    }
+}
+
+/// Starts a scenario's cluster in its first release, executes its steps, and returns the cluster. Nothing is checked,
+/// recorded or hashed.
+///
+/// # Errors
+/// If the cluster does not start, or if a step fails.
+pub(crate) fn started_cluster(ready: &ValidScenario) -> Result<World, Problem> {
+    let mut runner = Runner::new(ready, &ready.eras[0], 0, false);
+    runner.in_vain = None;
+    runner.world.kernel.check = false;
+    runner.world.stop_checking();
+    runner.world.stop_hashing();
+    match runner.boot().and_then(|()| runner.steps(0)) {
+        Ok(()) | Err(Stop::Enough) => Ok(runner.world),
+        Err(Stop::Bad((_, problem))) => Err(problem),
+        Err(Stop::Unmet(unmet)) => Err(Problem::new(unmet.what)),
     }
 }
 

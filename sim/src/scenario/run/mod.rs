@@ -43,6 +43,8 @@ mod triggers;
 pub(in crate::scenario) mod watch;
 
 pub(in crate::scenario) use act::At;
+#[cfg(feature = "cli")]
+pub(crate) use boot::started_cluster;
 pub use budget::Budget;
 use elsewhere::check_other_eras;
 pub(in crate::scenario) use elsewhere::{ONLY_A_WARNING, is_violated_as_written};

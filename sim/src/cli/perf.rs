@@ -1,0 +1,441 @@
+//! `trial perf`: runs Kafka's producer or consumer performance test on a simulated cluster.
+
+use super::args::Format;
+use super::options::{setting, settings, whole};
+use super::out::Out;
+use super::{Outcome, jobs};
+use crate::limits;
+use crate::load::MachineSpec;
+use crate::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
+use crate::scenario::eras;
+use crate::scenario::given::Given;
+use crate::scenario::problem::{Problem, near};
+use crate::scenario::words::{Bandwidth, ByteSize, Span};
+use clap::Args;
+use kafka::config::{self, ConfigKind, Definition};
+use kafka::era::Era;
+use kafka::time::Micros;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
+
+const KAFKA: &str = "Options of Kafka's tools";
+const CLUSTER: &str = "Cluster";
+const MACHINES: &str = "Machines";
+
+/// The largest number of values in a sweep.
+const MAX_SWEEP: usize = 50;
+/// The largest size of a properties file, in bytes.
+const MAX_PROPERTIES_FILE: u64 = 1_000_000;
+
+/// Run a performance test.
+#[derive(Args, Debug)]
+#[command(
+    allow_negative_numbers = true,
+    after_help = "Examples:
+  trial perf --num-records 1000000 --record-size 1000
+  trial perf --num-records 100000 --record-size 100 --producer-props acks=1 linger.ms=0 --replication-factor 3
+  trial perf --consumer --messages 500000 --page-cache 100MB
+  trial perf --num-records 100000 --record-size 200 --sweep batch.size=500,16384,200000
+  trial perf --num-records 100000 --sweep partitions=1,10,100,1000
+
+`perf` prints the summary of kafka-producer-perf-test or kafka-consumer-perf-test, and names the bottleneck. The \
+numbers come from a model of the clients' and brokers' machines. docs/perf.md compares them with real Kafka.
+Exit codes: 0 every record was acknowledged or received, 1 some records were not, 2 bad input."
+)]
+pub struct Perf {
+    /// Test a consumer. Producers first write the records, and one consumer then reads them.
+    #[arg(long)]
+    consumer: bool,
+    /// Run the test once for each value of a Kafka setting or of an option such as `partitions`, `replicas`,
+    /// `producers` or `cores`. A sweep over `partitions` also measures failover and start-up times.
+    #[arg(long, value_name = "NAME=V1,V2,...", value_parser = settings)]
+    sweep: Option<(String, Vec<String>)>,
+    /// The output format: text, or one JSON object for each test.
+    #[arg(long, default_value = "text")]
+    format: Format,
+
+    /// The number of records, of all producers together.
+    #[arg(long, visible_alias = "messages", value_name = "N", help_heading = KAFKA)]
+    num_records: String,
+    /// The size of each record's value in bytes. The value consists of random capital letters.
+    #[arg(long, value_name = "BYTES", default_value = "1000", help_heading = KAFKA)]
+    record_size: String,
+    /// The highest number of records per second, of all producers together. -1 means no limit.
+    #[arg(long, value_name = "N", default_value = "-1", help_heading = KAFKA)]
+    throughput: String,
+    /// Producer settings.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = KAFKA)]
+    producer_props: Vec<Given>,
+    /// Consumer settings.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = KAFKA)]
+    #[arg(requires = "consumer")]
+    consumer_props: Vec<Given>,
+    /// Settings of the tested client: the producer, or with `--consumer` the consumer.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = KAFKA)]
+    command_property: Vec<Given>,
+    /// A properties file with producer settings. Settings on the command line override it.
+    #[arg(long = "producer.config", value_name = "FILE", help_heading = KAFKA)]
+    producer_config: Option<PathBuf>,
+    /// A properties file with consumer settings. Settings on the command line override it.
+    #[arg(long = "consumer.config", value_name = "FILE", requires = "consumer", help_heading = KAFKA)]
+    consumer_config: Option<PathBuf>,
+    /// A properties file with settings of the tested client.
+    #[arg(long, value_name = "FILE", help_heading = KAFKA)]
+    command_config: Option<PathBuf>,
+    /// Has no effect: the test creates its own topic.
+    #[arg(long, value_name = "NAME", help_heading = KAFKA)]
+    topic: Option<String>,
+    /// Has no effect: the test connects to no real cluster.
+    #[arg(long, alias = "broker-list", value_name = "HOST:PORT", help_heading = KAFKA)]
+    bootstrap_server: Option<String>,
+
+    /// The Kafka release of brokers and clients. [default: the newest]
+    #[arg(long, help_heading = CLUSTER)]
+    era: Option<String>,
+    /// The number of brokers. [default: the highest replication factor]
+    #[arg(long, value_name = "N", help_heading = CLUSTER)]
+    brokers: Option<String>,
+    /// The number of partitions of the topic. [default: 1]
+    #[arg(long, value_name = "N", help_heading = CLUSTER)]
+    partitions: Option<String>,
+    /// The number of replicas of each partition. [default: 1, or up to 3 in a sweep over `partitions`]
+    #[arg(long, visible_alias = "replicas", value_name = "N", help_heading = CLUSTER)]
+    replication_factor: Option<String>,
+    /// The number of producers, each on its own machine. [default: 1]
+    #[arg(long, value_name = "N", help_heading = CLUSTER)]
+    producers: Option<String>,
+    /// Broker settings.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = CLUSTER)]
+    broker_props: Vec<Given>,
+    /// Topic settings.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = CLUSTER)]
+    topic_props: Vec<Given>,
+    /// Quotas of each client, such as `producer_byte_rate=1000000`.
+    #[arg(long, num_args = 1.., value_name = "NAME=VALUE", value_parser = setting, help_heading = CLUSTER)]
+    quota: Vec<Given>,
+    /// The one-way latency of the network. [default: 100us]
+    #[arg(long, value_name = "TIME", help_heading = CLUSTER)]
+    latency: Option<String>,
+
+    /// The number of cores of each broker. [default: 8]
+    #[arg(long, value_name = "N", help_heading = MACHINES)]
+    cores: Option<String>,
+    /// The disk bandwidth of each broker. [default: 250MB/s]
+    #[arg(long, value_name = "BANDWIDTH", help_heading = MACHINES)]
+    disk: Option<String>,
+    /// The network bandwidth of each broker, in each direction. [default: 10Gbit/s]
+    #[arg(long, value_name = "BANDWIDTH", help_heading = MACHINES)]
+    network: Option<String>,
+    /// The size of each broker's page cache. [default: 8GB]
+    #[arg(long, value_name = "SIZE", help_heading = MACHINES)]
+    page_cache: Option<String>,
+    /// The speed of a broker's cores, relative to the machine on which the model was calibrated. [default: 1]
+    #[arg(long, value_name = "FACTOR", help_heading = MACHINES)]
+    cpu_speed: Option<String>,
+    /// The number of cores of each client. A producer uses at most two. [default: 2]
+    #[arg(long, value_name = "N", help_heading = MACHINES)]
+    client_cores: Option<String>,
+    /// The speed of a client's cores, relative to the machine on which the model was calibrated. [default: 1]
+    #[arg(long, value_name = "FACTOR", help_heading = MACHINES)]
+    client_cpu_speed: Option<String>,
+}
+
+/// Parses the value of an option, and stores it in a test.
+type Setter = fn(&mut Test, &str) -> Result<(), String>;
+
+/// The options that `--sweep` can vary: the name of each, its value on the command line, and its parser.
+#[allow(clippy::type_complexity, reason = "the table is used only in this file")]
+const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 16] = [
+    (
+        "num-records",
+        |perf| Some(&perf.num_records),
+        |test, text| whole(text, 1..=10_000_000_000).map(|count| test.records = count),
+    ),
+    (
+        "record-size",
+        |perf| Some(&perf.record_size),
+        |test, text| whole(text, 0..=100_000_000).map(|size| test.record_size = size),
+    ),
+    (
+        "throughput",
+        |perf| Some(&perf.throughput),
+        |test, text| {
+            let rate = (text != "-1").then(|| whole(text, 1..=1_000_000_000)).transpose();
+            rate.map(|rate| test.throughput = rate)
+                .map_err(|expected| format!("{expected}, or -1 for no limit"))
+        },
+    ),
+    (
+        "era",
+        |perf| perf.era.as_ref(),
+        |test, text| eras::read(text).map(|era| test.era = era).map_err(|problem| problem.what),
+    ),
+    (
+        "brokers",
+        |perf| perf.brokers.as_ref(),
+        |test, text| whole(text, 1..=limits::BROKERS).map(|count| test.brokers = count),
+    ),
+    (
+        "partitions",
+        |perf| perf.partitions.as_ref(),
+        |test, text| whole(text, 1..=limits::PARTITIONS as u64).map(|count| test.partitions = count),
+    ),
+    (
+        "replication-factor",
+        |perf| perf.replication_factor.as_ref(),
+        |test, text| whole(text, 1..=limits::BROKERS).map(|count| test.replication_factor = count),
+    ),
+    (
+        "producers",
+        |perf| perf.producers.as_ref(),
+        |test, text| whole(text, 1..=1_000).map(|count| test.producers = count),
+    ),
+    (
+        "latency",
+        |perf| perf.latency.as_ref(),
+        |test, text| {
+            let Span(latency) = Span::parse(text)?;
+            test.latency = latency;
+            (1..=1_000_000)
+                .contains(&latency.0)
+                .then_some(())
+                .ok_or("expected a time from 1us to 1s".to_owned())
+        },
+    ),
+    (
+        "cores",
+        |perf| perf.cores.as_ref(),
+        |test, text| whole(text, 1..=1_024).map(|count| test.machine.cores = count as u32),
+    ),
+    ("disk", |perf| perf.disk.as_ref(), |test, text| bandwidth(text).map(|rate| test.machine.disk = rate)),
+    (
+        "network",
+        |perf| perf.network.as_ref(),
+        |test, text| bandwidth(text).map(|rate| test.machine.network = rate),
+    ),
+    (
+        "page-cache",
+        |perf| perf.page_cache.as_ref(),
+        |test, text| {
+            let size = ByteSize::parse(text)?.0;
+            test.machine.page_cache = size;
+            (1_000_000..=100_000_000_000_000)
+                .contains(&size)
+                .then_some(())
+                .ok_or("expected 1MB to 100TB".to_owned())
+        },
+    ),
+    (
+        "cpu-speed",
+        |perf| perf.cpu_speed.as_ref(),
+        |test, text| speed(text).map(|speed| test.cpu_speed = speed),
+    ),
+    (
+        "client-cores",
+        |perf| perf.client_cores.as_ref(),
+        |test, text| whole(text, 1..=1_024).map(|count| test.client_cores = count as u32),
+    ),
+    (
+        "client-cpu-speed",
+        |perf| perf.client_cpu_speed.as_ref(),
+        |test, text| speed(text).map(|speed| test.client_cpu_speed = speed),
+    ),
+];
+
+fn bandwidth(text: &str) -> Result<u64, String> {
+    let rate = Bandwidth::parse(text)?.0;
+    (100_000..=1_000_000_000_000)
+        .contains(&rate)
+        .then_some(rate)
+        .ok_or("expected 100kB/s to 1TB/s".to_owned())
+}
+
+fn speed(text: &str) -> Result<CpuSpeed, String> {
+    let factor = text.parse::<f64>().ok().filter(|factor| (0.01..=100.0).contains(factor));
+    let thousandths = factor.map(|factor| (factor * 1000.0).round() as u64);
+    thousandths.map(CpuSpeed).ok_or("expected a factor from 0.01 to 100, such as 1.5".to_owned())
+}
+
+/// Reads a Java properties file in which each line has one setting.
+fn read_properties(path: &Path) -> Result<Vec<Given>, Problem> {
+    let (name, mut text) = (path.display(), String::new());
+    let read = std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_PROPERTIES_FILE + 1).read_to_string(&mut text));
+    if read.map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))? as u64
+        > MAX_PROPERTIES_FILE
+    {
+        return Err(Problem::new(format!("{name} is larger than 1 MB")).help("expected a properties file"));
+    }
+    let lines = (1..).zip(text.lines().map(str::trim));
+    let parse = |(number, line): (u32, &str)| {
+        setting(line).map_err(|_| {
+            Problem::new(format!("{name}:{number}: this line is not a setting")).help("expected NAME=VALUE")
+        })
+    };
+    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with(['#', '!'])).map(parse).collect()
+}
+
+/// Sets an option or a Kafka setting to one value of a sweep. A name that several kinds of settings share, such as
+/// `compression.type`, means the setting of the client.
+fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
+    if let Some((_, _, set)) = OPTIONS.iter().find(|(option, ..)| *option == name) {
+        let problem =
+            |expected| Problem::new(format!("`{value}` is not a valid value for `{name}`")).help(expected);
+        return set(test, value).map_err(problem);
+    }
+    let kinds = [ConfigKind::Consumer, ConfigKind::Producer, ConfigKind::Topic, ConfigKind::Broker];
+    let kinds = &kinds[usize::from(!test.is_consumer)..];
+    let settings = match kinds.iter().find(|kind| Definition::find(**kind, name).is_some()) {
+        Some(ConfigKind::Consumer) => &mut test.consumer_settings,
+        Some(ConfigKind::Producer) => &mut test.producer_settings,
+        Some(ConfigKind::Topic) => &mut test.topic_settings,
+        Some(ConfigKind::Broker) => &mut test.broker_settings,
+        None => {
+            let known = kinds.iter().flat_map(|kind| config::names(*kind, &test.era));
+            let help = match near(name, OPTIONS.iter().map(|(option, ..)| *option).chain(known)) {
+                _ if Definition::find(ConfigKind::Consumer, name).is_some() => "add `--consumer`".to_owned(),
+                Some(similar) => format!("did you mean `{similar}`?"),
+                None => "expected a name such as `batch.size`, `num.io.threads` or `partitions`".to_owned(),
+            };
+            return Err(
+                Problem::new(format!("`--sweep {name}`: this test has no such setting or option")).help(help)
+            );
+        }
+    };
+    settings.push((name.to_owned(), value.to_owned()));
+    Ok(())
+}
+
+impl Perf {
+    /// Returns the name of the swept option or setting.
+    fn swept(&self) -> Option<&str> {
+        self.sweep.as_ref().map(|(name, _)| match name.as_str() {
+            "replicas" | "replication.factor" => "replication-factor",
+            name => name,
+        })
+    }
+
+    /// Returns the test that the options describe. A number of brokers or replicas that is not given is 0.
+    fn base_test(&self) -> Result<Test, Problem> {
+        let settings = |file: &Option<PathBuf>, own: &[Given], is_tested: bool| {
+            let mut all = Vec::new();
+            for file in file.iter().chain(self.command_config.iter().filter(|_| is_tested)) {
+                all.extend(read_properties(file)?);
+            }
+            all.extend(own.iter().chain(self.command_property.iter().filter(|_| is_tested)).cloned());
+            Ok::<_, Problem>(all)
+        };
+        let mut test = Test {
+            is_consumer: self.consumer,
+            records: 0,
+            record_size: 0,
+            throughput: None,
+            producers: 1,
+            era: Era::of(eras::can_run().next_back().expect("Trial can run a release")),
+            brokers: 0,
+            partitions: 1,
+            replication_factor: 0,
+            producer_settings: settings(&self.producer_config, &self.producer_props, !self.consumer)?,
+            consumer_settings: settings(&self.consumer_config, &self.consumer_props, self.consumer)?,
+            broker_settings: self.broker_props.clone(),
+            topic_settings: self.topic_props.clone(),
+            quotas: self.quota.clone(),
+            latency: Micros(100),
+            machine: MachineSpec::default(),
+            cpu_speed: CpuSpeed::REFERENCE,
+            client_cores: 2,
+            client_cpu_speed: CpuSpeed::REFERENCE,
+        };
+        for (name, given, _) in OPTIONS {
+            given(self).map_or(Ok(()), |value| set(&mut test, name, value))?;
+        }
+        Ok(test)
+    }
+
+    /// Returns the test for each value of the sweep, or the only test.
+    fn tests(&self) -> Result<Vec<ValidTest>, Problem> {
+        let mut tests = vec![self.base_test()?];
+        if let (Some(name), Some((_, values))) = (self.swept(), &self.sweep) {
+            if values.len() > MAX_SWEEP {
+                return Err(Problem::new(format!(
+                    "`--sweep` takes at most {MAX_SWEEP} values, not {}",
+                    values.len()
+                )));
+            }
+            tests = vec![tests[0].clone(); values.len()];
+            tests.iter_mut().zip(values).try_for_each(|(test, value)| set(test, name, value))?;
+        }
+        for test in tests.iter_mut().filter(|test| test.replication_factor == 0) {
+            // A failover needs followers.
+            let most = if self.swept() == Some("partitions") { 3 } else { 1 };
+            test.replication_factor = if test.brokers == 0 { most } else { test.brokers.min(most) };
+        }
+        let most_replicas = tests.iter().map(|test| test.replication_factor).max().unwrap_or(1);
+        tests.iter_mut().filter(|test| test.brokers == 0).for_each(|test| test.brokers = most_replicas);
+        tests.into_iter().map(Test::validate).collect()
+    }
+
+    /// Returns a sentence for each option or setting that has no effect.
+    fn warnings(&self, tests: &[ValidTest]) -> BTreeSet<String> {
+        let ignored = [
+            (self.topic.is_some(), "`--topic` has no effect: the test creates its own topic"),
+            (self.bootstrap_server.is_some(), "`--bootstrap-server` has no effect: the cluster is simulated"),
+            (
+                self.consumer && tests.iter().any(|valid| valid.test.throughput.is_some()),
+                "`--throughput` does not limit the consumer, only the producers that write its records",
+            ),
+            (
+                self.consumer && (self.client_cores.is_some() || self.swept() == Some("client-cores")),
+                "`--client-cores` has no effect on the consumer, which has one thread",
+            ),
+        ];
+        let ignored = ignored.into_iter().filter(|(is_given, _)| *is_given).map(|(_, text)| text.to_owned());
+        ignored
+            .chain(tests.iter().flat_map(ValidTest::notes))
+            .map(|text| format!("warning: {text}"))
+            .collect()
+    }
+}
+
+/// Runs `trial perf`.
+pub fn perf(arguments: &Perf, out: &mut Out) -> Result<Outcome, Problem> {
+    let tests = arguments.tests()?;
+    out.warnings(&Vec::from_iter(arguments.warnings(&tests)));
+    let outcome = |is_complete| if is_complete { Outcome::AsExpected } else { Outcome::Differs };
+    let progress = AtomicU64::new(0);
+    let Some((name, values)) = &arguments.sweep else {
+        let test = &tests[0].test;
+        let total = test.records * (1 + u64::from(test.is_consumer));
+        let report = jobs::with_progress(total, &progress, || run(&tests[0], false, &progress))?;
+        match arguments.format {
+            Format::Text => out.text(&report.text(test)),
+            Format::Json => out.line(&report.json(test).to_string()),
+        }
+        return Ok(outcome(report.is_complete()));
+    };
+    let mut reports = Vec::new();
+    jobs::in_order(
+        tests.len(),
+        |index| run(&tests[index], name == "partitions", &progress),
+        |report| {
+            reports.push(report);
+            reports.iter().all(Result::is_ok)
+        },
+    );
+    let mut rows = Vec::new();
+    for ((report, valid), value) in reports.into_iter().zip(&tests).zip(values) {
+        rows.push(Row { value, test: &valid.test, report: report? });
+    }
+    match arguments.format {
+        Format::Text => out.text(&sweep_text(name, &rows)),
+        Format::Json => rows.iter().for_each(|Row { value, test, report }| {
+            let mut object = report.json(test);
+            object["sweep"] = json!({ "name": name, "value": value });
+            out.line(&object.to_string());
+        }),
+    }
+    Ok(outcome(rows.iter().all(|row| row.report.is_complete())))
+}

@@ -1,0 +1,97 @@
+//! Measures how long a broker's failover, shutdown and start-up take. All of them grow with the number of partitions.
+
+use super::setup::TOPIC;
+use crate::scenario::look::Look;
+use crate::world::World;
+use crate::world::nodes::Status;
+use kafka::broker::view::Role;
+use kafka::command::Command;
+use kafka::ids::{NodeId, Topic, TopicPartition};
+use kafka::time::Micros;
+
+/// The simulated time after which a measurement is given up.
+const TIMEOUT: Micros = Micros(3_600_000_000);
+
+/// The times of the failure and the restart of the broker that leads the most partitions. A time is `None` if the
+/// awaited state was not reached within an hour.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Restarts {
+    /// From `kill -9` until other brokers lead all of the broker's partitions. `None` if the topic has one replica.
+    pub failover: Option<Micros>,
+    /// From the restart after `kill -9` until the broker leads or follows all of its partitions.
+    pub unclean_start: Option<Micros>,
+    /// From the start of a controlled shutdown until the process exits.
+    pub shutdown: Option<Micros>,
+    /// From the restart after a controlled shutdown until the broker leads or follows all of its partitions.
+    pub clean_start: Option<Micros>,
+}
+
+/// Stops and starts a broker in two copies of the cluster: once with `kill -9`, and once with a controlled shutdown.
+pub(super) fn measure(mut world: World) -> Restarts {
+    let partitions = world.nodes.control_plane().partitions();
+    let partitions: Vec<_> = partitions.into_iter().filter(|of| of.topic == Topic::new(TOPIC)).collect();
+    let look = Look(&world);
+    let led_by = |broker| partitions.iter().copied().filter(move |of| look.leader(*of) == Some(broker));
+    // Of the brokers with the most partitions, choose the last. The first broker is the controller with ZooKeeper.
+    let (broker, node) = world
+        .nodes
+        .broker_nodes()
+        .max_by_key(|(broker, _)| led_by(*broker).count())
+        .expect("a broker exists");
+    let led: Vec<_> = led_by(broker).collect();
+    let hosted: Vec<_> =
+        partitions.iter().copied().filter(|of| look.assigned(*of).contains(&broker)).collect();
+    let has_followers = led.iter().all(|of| look.assigned(*of).len() > 1);
+    let start = |world: &mut World| {
+        // A broker cannot register while the session of its previous process is valid.
+        time_until(world, |world| !Look(world).is_registered(broker))?;
+        world.restart(node);
+        time_until_all(world, &hosted, |world, of| {
+            role(world, node, of).is_some_and(|role| role != Role::Idle)
+        })
+    };
+    let mut killed = world.clone();
+    killed.kill(node);
+    let has_leader = |world: &World, of: TopicPartition| {
+        let leader = Look(world).leader(of).and_then(|leader| world.nodes.broker_node(leader));
+        leader.is_some_and(|leader| role(world, leader, of) == Some(Role::Leader))
+    };
+    let failover = has_followers.then(|| time_until_all(&mut killed, &led, has_leader)).flatten();
+    let unclean_start = start(&mut killed);
+    drop(killed);
+    world.command(node, Command::ShutDown);
+    let shutdown = time_until(&mut world, |world| world.nodes.slot(node).status == Status::Down);
+    let clean_start = shutdown.and_then(|_| start(&mut world));
+    Restarts { failover, unclean_start, shutdown, clean_start }
+}
+
+/// Returns the role of a broker's replica, if the broker can serve requests.
+fn role(world: &World, node: NodeId, partition: TopicPartition) -> Option<Role> {
+    let broker = world.nodes.broker(node).filter(|_| world.is_serving(node))?;
+    Some(broker.replica(partition)?.role)
+}
+
+/// Runs the cluster until `holds` has been true for each partition in turn, and returns how long that took.
+fn time_until_all(
+    world: &mut World,
+    partitions: &[TopicPartition],
+    holds: impl Fn(&World, TopicPartition) -> bool,
+) -> Option<Micros> {
+    let mut left = partitions.iter().peekable();
+    time_until(world, |world| {
+        while left.next_if(|partition| holds(world, **partition)).is_some() {}
+        left.peek().is_none()
+    })
+}
+
+/// Runs the cluster until `holds` is true, and returns how long that took.
+fn time_until(world: &mut World, mut holds: impl FnMut(&World) -> bool) -> Option<Micros> {
+    let start = world.now();
+    while !holds(world) {
+        // Advance to the next entry of the queue even if it is no event, such as the end of a thread's work.
+        let next = world.next_at().filter(|next| *next <= start + TIMEOUT)?;
+        world.step_unfollowed(next);
+        world.take_request_times();
+    }
+    Some(world.now().since(start))
+}

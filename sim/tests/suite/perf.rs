@@ -1,0 +1,182 @@
+//! Tests `trial perf`: its output, the bottlenecks that it names, and the predictions that `docs/perf.md` publishes.
+
+use super::file_formats::trial_in;
+use regex::Regex;
+use serde_json::Value;
+use std::path::Path;
+
+fn perf(options: &str) -> (i32, String, String) {
+    let arguments: Vec<&str> = ["perf"].into_iter().chain(options.split_whitespace()).collect();
+    trial_in(Path::new(env!("CARGO_MANIFEST_DIR")), &arguments)
+}
+
+/// Returns the JSON object of each test of a command in which every record succeeds.
+fn reports(options: &str) -> Vec<Value> {
+    let (code, out, errors) = perf(&format!("{options} --format json"));
+    assert_eq!(code, 0, "{options}: {out}{errors}");
+    out.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
+}
+
+fn number(report: &Value, key: &str) -> f64 {
+    report[key].as_f64().unwrap_or_else(|| panic!("{key} is missing in {report}"))
+}
+
+fn assert_matches(text: &str, pattern: &str) {
+    assert!(Regex::new(pattern).expect("the pattern is valid").is_match(text), "{pattern}\n{text}");
+}
+
+#[test]
+fn a_command_line_of_kafka_gives_the_summary_line_of_kafka() {
+    let call = "--topic t --num-records 2000 --record-size 100 --throughput -1 --producer-props \
+                bootstrap.servers=localhost:9092 acks=1";
+    let (code, out, errors) = perf(call);
+    assert_eq!(code, 0, "{errors}");
+    assert_matches(
+        &out,
+        r"^2000 records sent, \d+\.\d{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.00 ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.\n",
+    );
+    assert!(out.contains("These numbers come from a model"), "{out}");
+    assert!(errors.contains("`--topic` has no effect") && errors.contains("bootstrap.servers"), "{errors}");
+    assert_eq!(perf(call).1, out, "the test is deterministic");
+}
+
+#[test]
+fn the_consumer_test_prints_the_columns_of_kafka() {
+    let (code, out, errors) = perf("--consumer --messages 2048 --record-size 1024 --partitions 3");
+    assert_eq!(code, 0, "{errors}");
+    assert_matches(
+        &out,
+        r"^start\.time, end\.time, .*, fetch\.nMsg\.sec\n(2020-09-13 \d\d:\d\d:\d\d:\d{3}, ){2}2\.0000, [\d.]+, 2048, [\d.]+, 3\d{3}, \d+, [\d.]+, [\d.]+\n",
+    );
+}
+
+#[test]
+fn each_bottleneck_is_named() {
+    let small = "--record-size 100 --producer-props batch.size=500 linger.ms=0";
+    for (options, bottleneck) in [
+        ("--num-records 1000 --throughput 2000", "--throughput"),
+        ("--num-records 5000 --quota producer_byte_rate=200000", "quota"),
+        ("--num-records 20000 --producer-props batch.size=200000", "client CPU"),
+        ("--num-records 10000 --producers 4 --cores 1", "broker CPU"),
+        ("--num-records 5000 --page-cache 1MB --disk 10MB/s", "disk"),
+        ("--num-records 5000 --page-cache 1MB --disk 10MB/s --consumer", "disk"),
+        ("--num-records 5000 --network 10MB/s", "network"),
+        ("--num-records 10000 --producers 8 --broker-props num.network.threads=1", "network threads"),
+        ("--num-records 10000 --producers 8 --broker-props num.io.threads=1", "request handlers"),
+        ("--num-records 5000 --replicas 3", "replication"),
+        ("--num-records 5000 --latency 10ms", "round trips"),
+        (&format!("--num-records 5000 {small}"), "one request at a time"),
+    ] {
+        let report = &reports(options)[0];
+        assert_eq!(report["bottleneck"]["name"], bottleneck, "{options}: {report}");
+    }
+}
+
+#[test]
+fn a_limit_determines_the_rate() {
+    // With `acks=0`, only the socket buffers keep the producer from running ahead of the network.
+    for (options, expected) in [
+        ("--num-records 2000 --throughput 1000 --producers 3", 1000.0),
+        ("--num-records 10000 --network 1MB/s", 980.0),
+        ("--num-records 10000 --network 1MB/s --producer-props acks=0 buffer.memory=100000", 1000.0),
+        ("--num-records 10000 --network 1MB/s --era 0.10.2", 960.0),
+    ] {
+        let rate = number(&reports(options)[0], "records_per_second");
+        assert!((rate / expected - 1.0).abs() < 0.05, "{options}: {rate}");
+    }
+}
+
+#[test]
+fn the_disk_limits_a_long_test_whatever_the_segment_size() {
+    let call = "--num-records 30000 --disk 10MB/s --page-cache 10MB --sweep segment.bytes=1048576,1073741824";
+    for report in reports(call) {
+        assert!((9_500.0..11_500.0).contains(&number(&report, "records_per_second")), "{report}");
+    }
+}
+
+#[test]
+fn a_full_buffer_blocks_the_application() {
+    let report = &reports("--num-records 5000 --network 1MB/s --producer-props buffer.memory=500000")[0];
+    let longest = number(&report["latency_ms"], "max");
+    assert!((450.0..600.0).contains(&longest), "500 kB take 500 ms, not {longest}");
+}
+
+#[test]
+fn random_letters_shrink_with_gzip_but_not_with_lz4() {
+    let rows = reports("--num-records 500 --sweep compression.type=none,lz4,gzip");
+    let ratio = |row: usize| number(&rows[row], "batch_bytes") / number(&rows[0], "batch_bytes");
+    assert!((0.98..1.02).contains(&ratio(1)) && (0.58..0.68).contains(&ratio(2)), "{rows:?}");
+}
+
+#[test]
+fn failed_records_come_first() {
+    let (code, out, _) = perf("--num-records 10 --record-size 2000000");
+    assert_eq!(code, 1);
+    assert!(
+        out.starts_with("FAILED: 10 of 10 records failed with MESSAGE_TOO_LARGE.\n0 records sent"),
+        "{out}"
+    );
+}
+
+#[test]
+fn records_that_are_rejected_with_acks_0_fail_the_test() {
+    let (code, out, _) =
+        perf("--num-records 1000 --topic-props max.message.bytes=100 --producer-props acks=0");
+    assert!(code == 1 && out.starts_with("FAILED: A broker closed the connection"), "{out}");
+}
+
+#[test]
+fn more_partitions_take_longer_to_fail_over_and_to_start() {
+    for era in ["2.8", "3.9"] {
+        let rows = reports(&format!("--num-records 100 --era {era} --sweep partitions=3,300"));
+        for key in ["unclean_start_ms", "controlled_shutdown_ms", "clean_start_ms"] {
+            assert!(number(&rows[1], key) > number(&rows[0], key), "{era}, {key}: {rows:?}");
+        }
+        assert!(rows.iter().all(|row| number(row, "failover_ms") > 5000.0), "{era}: {rows:?}");
+    }
+}
+
+#[test]
+fn bad_input_gets_one_error() {
+    for (options, message) in [
+        ("--num-records 0", "`0` is not a valid value for `num-records`"),
+        ("--num-records 9 --producer-props batch.sise=1", "did you mean `batch.size`?"),
+        ("--num-records 9 --sweep partition=1,2", "did you mean `partitions`?"),
+        ("--num-records 9 --sweep acks=1,2", "`2` is not a valid value for `acks`"),
+        ("--num-records 9 --brokers 2 --replicas 3", "the number of brokers (2), not 3"),
+        ("--num-records 9 --disk fast", "`fast` is not a valid value for `disk`"),
+        ("--num-records 9 --producer.config missing.properties", "missing.properties cannot be read"),
+        ("--num-records 9 --producer-props transactional.id=t", "does not simulate transactions"),
+        ("--num-records 1000000 --throughput 1", "more than 24 simulated hours"),
+        ("--num-records 1000000000 --consumer", "more than 2 GB"),
+    ] {
+        let (code, out, errors) = perf(options);
+        assert!(code == 2 && out.is_empty() && errors.contains(message), "{options}: {errors}");
+    }
+}
+
+#[test]
+fn the_published_predictions_are_true() {
+    let read = |path: &str| {
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("the file exists")
+    };
+    let page = read("../docs/perf.md");
+    let measured: Value =
+        serde_json::from_str(&read("vectors/perf/measured.json")).expect("the file is JSON");
+    let machine = Regex::new(r"`(--cores 1 [^`]*)`").expect("the pattern is valid");
+    let machine = &machine.captures(&page).expect("the page gives the options for the machine")[1];
+    let row = Regex::new(r"(?m)^\| (\d+)\*? \| `([^`]*)` \| ([\d,]+) \| ([\d,]+) \| ([\d.]+) \|");
+    let rows: Vec<_> = row.expect("the pattern is valid").captures_iter(&page).collect();
+    let configurations = measured["throughput"].as_array().expect("the configurations are a list");
+    assert_eq!(rows.len(), configurations.len());
+    for (row, configuration) in rows.iter().zip(configurations) {
+        let cell = |index: usize| row[index].replace(',', "").parse::<f64>().expect("the cell is a number");
+        assert_eq!(
+            (cell(1), cell(3)),
+            (number(configuration, "number"), number(configuration, "records_per_s"))
+        );
+        let predicted = number(&reports(&format!("{machine} {}", &row[2]))[0], "records_per_second");
+        assert!((predicted / cell(4) - 1.0).abs() < 0.02, "{}: the model now predicts {predicted}", &row[0]);
+        assert!((cell(4) / cell(3) - cell(5)).abs() < 0.006, "{}", &row[0]);
+    }
+}
