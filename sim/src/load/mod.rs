@@ -433,7 +433,7 @@ impl Server {
             connections: self.acceptor.open,
             dropped_connection_attempts: self.acceptor.dropped,
             cold_bytes: self.storage.cold_bytes,
-            dirty_bytes: self.storage.cache.dirty_bytes(),
+            dirty_bytes: self.storage.cache.dirty_bytes() + self.storage.flushing_bytes,
         }
     }
 }

@@ -75,9 +75,10 @@ impl PageCache {
         self.dirty_bytes > self.capacity / 10
     }
 
-    /// Returns whether a thread that writes must wait for the disk (`vm.dirty_ratio`, 20 %).
-    pub fn throttles_writers(&self) -> bool {
-        self.dirty_bytes > self.capacity / 5
+    /// Returns whether a thread that writes must wait for the disk (`vm.dirty_ratio`, 20 %). `flushing` is the number
+    /// of bytes whose flush has been requested and has not finished.
+    pub fn throttles_writers(&self, flushing: u64) -> bool {
+        self.dirty_bytes + flushing > self.capacity / 5
     }
 
     /// Puts a range of a file into the cache. Returns how many bytes were not cached before, in whole pages.
@@ -180,9 +181,9 @@ mod tests {
     fn dirty_data_starts_the_write_back_and_then_throttles_writers() {
         let mut cache = PageCache::new(1_000_000);
         cache.mark_dirty(7, 100_001, Time(5));
-        assert!(cache.needs_write_back() && !cache.throttles_writers());
+        assert!(cache.needs_write_back() && !cache.throttles_writers(0));
         cache.mark_dirty(3, 100_000, Time(9));
-        assert!(cache.throttles_writers());
+        assert!(cache.throttles_writers(0));
         assert_eq!(cache.oldest_dirty(), Some((7, Time(5))));
         assert_eq!((cache.write_back(7), cache.flush(7), cache.dirty_bytes()), (10_000, 90_001, 100_000));
     }

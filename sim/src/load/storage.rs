@@ -36,6 +36,8 @@ pub(super) struct DiskWork {
 struct BackgroundJob {
     nanos: u64,
     flushes_segment: bool,
+    /// The bytes of rolled segments that the job flushes.
+    bytes: u64,
 }
 
 /// The page cache, and the disk work in the background.
@@ -49,6 +51,8 @@ pub(super) struct Storage {
     pub cold_bytes: u64,
     /// The broker's background jobs. They run one at a time, and the first is running.
     background: VecDeque<BackgroundJob>,
+    /// The sum of the background jobs' `bytes`. These bytes stay dirty until their job has finished.
+    pub flushing_bytes: u64,
     /// The time at which the first background job started.
     background_since: Time,
     /// Whether the operating system is writing dirty data.
@@ -65,6 +69,7 @@ impl Storage {
             flush_cost: Micros::ZERO,
             cold_bytes: 0,
             background: VecDeque::new(),
+            flushing_bytes: 0,
             background_since: Time::ZERO,
             is_writing_back: false,
             awaits_expiry: false,
@@ -80,7 +85,7 @@ impl Server {
     pub(super) fn disk_work(&mut self, accesses: &[Access], is_loading: bool) -> DiskWork {
         let has_rolled = !is_loading && accesses.contains(&Access::Created);
         let mut work = DiskWork::default();
-        let mut after_roll = BackgroundJob { nanos: 0, flushes_segment: false };
+        let mut after_roll = BackgroundJob { nanos: 0, flushes_segment: false, bytes: 0 };
         for access in accesses {
             match access {
                 Access::Created => {}
@@ -101,6 +106,7 @@ impl Server {
                 }
                 Access::Flushed { segment } => {
                     let bytes = segment.map_or(0, |segment| self.storage.cache.flush(segment));
+                    after_roll.bytes += if has_rolled { bytes } else { 0 };
                     let (nanos, flushes_segment) = match has_rolled {
                         true => (&mut after_roll.nanos, &mut after_roll.flushes_segment),
                         false => (&mut work.write, &mut work.flushes_segment),
@@ -113,7 +119,7 @@ impl Server {
         if !is_loading {
             self.storage.cold_bytes += work.cold_bytes;
         }
-        self.use_disk_in_background(after_roll.nanos, after_roll.flushes_segment);
+        self.add_background_job(after_roll);
         self.write_back();
         work
     }
@@ -126,7 +132,7 @@ impl Server {
 
     /// Accounts for an append of `bytes`, and returns the nanoseconds of disk time that the writer must wait for.
     fn append(&mut self, segment: u64, bytes: u64) -> u64 {
-        if self.storage.cache.throttles_writers() {
+        if self.storage.cache.throttles_writers(self.storage.flushing_bytes) {
             if self.is_news("dirty data", 1) {
                 self.report(BrokerNote::WritersThrottled);
             }
@@ -139,6 +145,12 @@ impl Server {
 
     /// Queues disk work that no request waits for, such as a checkpoint or a round of compaction.
     pub(super) fn use_disk_in_background(&mut self, nanos: u64, flushes_segment: bool) {
+        self.add_background_job(BackgroundJob { nanos, flushes_segment, bytes: 0 });
+    }
+
+    fn add_background_job(&mut self, job: BackgroundJob) {
+        let BackgroundJob { nanos, flushes_segment, bytes } = job;
+        self.storage.flushing_bytes += bytes;
         let jobs = &mut self.storage.background;
         let has_waiting_job = jobs.len() > 1;
         match jobs.back_mut() {
@@ -146,9 +158,9 @@ impl Server {
             Some(last) if has_waiting_job && !last.flushes_segment && !flushes_segment => {
                 last.nanos = last.nanos.saturating_add(nanos);
             }
-            Some(_) => jobs.push_back(BackgroundJob { nanos, flushes_segment }),
+            Some(_) => jobs.push_back(job),
             None => {
-                jobs.push_back(BackgroundJob { nanos, flushes_segment });
+                jobs.push_back(job);
                 self.start_background_job();
             }
         }
@@ -162,7 +174,8 @@ impl Server {
     }
 
     pub(super) fn on_background_job_done(&mut self) {
-        if self.storage.background.pop_front().is_some_and(|job| job.flushes_segment) {
+        if let Some(job) = self.storage.background.pop_front().filter(|job| job.flushes_segment) {
+            self.storage.flushing_bytes -= job.bytes;
             let took = self.now.since(self.storage.background_since);
             self.actions.push_back(Action::Measure(Measurement::Flush(took)));
         }
