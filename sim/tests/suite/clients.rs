@@ -34,7 +34,6 @@ enum Effect {
 /// - a phrase from that paragraph that identifies the feature,
 /// - how omitting the feature affects records.
 const LEFT_OUT: &[(&str, &str, Effect)] = &[
-    ("client/mod.rs", "throttling", Effect::Unreachable("brokers have no quotas")),
     ("client/mod.rs", "ApiVersions", Effect::Timing("one round trip per connection")),
     ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
     ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
