@@ -384,8 +384,8 @@ notes! {
         MoveStuck,
         /// The leader began to hold back records, because `leader.replication.throttled.rate` is exceeded.
         LeaderThrottled {
-            /// The follower that gets no records, or `None` for consumers.
-            follower: Option<BrokerId>,
+            /// The follower that gets no records.
+            follower: BrokerId,
             /// The throttle's rate, in bytes per second.
             rate: u64,
         },

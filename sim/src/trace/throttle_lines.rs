@@ -8,8 +8,7 @@ use kafka::note::ReplicaNote;
 pub(super) fn text(note: &ReplicaNote, scene: &Scene<'_>) -> Option<String> {
     let (action, side, rate) = match *note {
         ReplicaNote::LeaderThrottled { follower, rate } => {
-            let reader = follower.map_or("consumers".to_owned(), |follower| scene.broker(follower));
-            (format!("THROTTLES {reader}"), ThrottleSide::Leader, rate)
+            (format!("THROTTLES {}", scene.broker(follower)), ThrottleSide::Leader, rate)
         }
         ReplicaNote::InSyncFetchDelayed { follower, rate } => {
             (format!("DELAYS the in-sync follower {}", scene.broker(follower)), ThrottleSide::Leader, rate)

@@ -5,7 +5,7 @@
 //! above the limit:
 //!
 //! - the leader returns no records of a throttled partition to a follower outside the ISR
-//!   (`ReplicaManager.shouldLeaderThrottle`). Older releases also hold back other fetches (rule `leader-throttle`);
+//!   (`ReplicaManager.shouldLeaderThrottle`). Older releases also delay in-sync followers (rule `leader-throttle`);
 //! - the follower omits a throttled partition from its fetches, unless it has reached the leader's high watermark
 //!   (`shouldFollowerThrottle`).
 //!
@@ -40,11 +40,11 @@ pub(super) enum Throttling {
 pub(in crate::broker) struct Throttles {
     leader: Throttle,
     follower: Throttle,
-    /// The last time that a throttle held back each reader of a partition, and the limit at that time. The reader is
-    /// a follower (possibly this broker), or `None` for consumers.
-    held_back: BTreeMap<(TopicPartition, Option<BrokerId>), (Time, u64)>,
-    /// The time for which a reader still counts as throttled after it was last held back. It covers the pause between
-    /// two bursts.
+    /// The last time that a throttle held back each follower of a partition, and the limit at that time. The follower
+    /// may be this broker.
+    held_back: BTreeMap<(TopicPartition, BrokerId), (Time, u64)>,
+    /// The time for which a follower still counts as throttled after it was last held back. It covers the pause
+    /// between two bursts.
     longest_pause: Micros,
 }
 
@@ -64,9 +64,9 @@ impl Throttle {
 }
 
 impl Throttles {
-    /// Records that a reader is held back. Returns true if its throttling begins now, or continues with a new limit.
-    fn hold_back(&mut self, reader: (TopicPartition, Option<BrokerId>), limit: u64, now: Time) -> bool {
-        let last = self.held_back.insert(reader, (now, limit));
+    /// Records that a follower is held back. Returns true if its throttling begins now, or continues with a new limit.
+    fn hold_back(&mut self, replica: (TopicPartition, BrokerId), limit: u64, now: Time) -> bool {
+        let last = self.held_back.insert(replica, (now, limit));
         last.is_none_or(|(at, last_limit)| last_limit != limit || at + self.longest_pause < now)
     }
 }
@@ -125,8 +125,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Returns what the leader throttle does to a fetch of a partition by `follower`, or by a consumer if that is
-    /// `None`.
+    /// Returns what the leader throttle does to a fetch of a partition by `follower`. `None` stands for a consumer,
+    /// which is never held back.
     #[inline]
     pub(super) fn leader_throttling(&self, tp: TopicPartition, follower: Option<BrokerId>) -> Throttling {
         let is_exceeded =
@@ -139,7 +139,6 @@ impl ReplicaManager {
         match follower.map(|follower| leader.is_some_and(|leader| leader.isr.contains(&follower))) {
             Some(false) => Throttling::NoRecords,
             Some(true) if rule.delays_in_sync_followers() => Throttling::FullWait,
-            None if rule.holds_back_consumers() => Throttling::NoRecords,
             Some(true) | None => Throttling::None,
         }
     }
@@ -152,19 +151,17 @@ impl ReplicaManager {
         throttling: Throttling,
         env: &mut Env<'_>,
     ) {
-        let Some(throttles) = &mut self.throttles else { return };
+        let (Some(throttles), Some(follower)) = (&mut self.throttles, follower) else { return };
         let Some(rate) = throttles.leader.exceeded else { return };
         if !throttles.hold_back((tp, follower), rate, env.now) {
             return;
         }
-        let in_sync = follower.filter(|_| throttling == Throttling::FullWait);
-        if in_sync.is_some() || follower.is_none() {
+        if throttling == Throttling::FullWait {
             env.note(|| Note::Ruled(Decided::by(self.era.rules.leader_throttle)));
+            env.note(|| Note::Replica(tp, ReplicaNote::InSyncFetchDelayed { follower, rate }));
+        } else {
+            env.note(|| Note::Replica(tp, ReplicaNote::LeaderThrottled { follower, rate }));
         }
-        env.note(|| match in_sync {
-            Some(follower) => Note::Replica(tp, ReplicaNote::InSyncFetchDelayed { follower, rate }),
-            None => Note::Replica(tp, ReplicaNote::LeaderThrottled { follower, rate }),
-        });
     }
 
     /// Adds the throttled partitions of a response to a follower to the leader throttle's rate.
@@ -195,7 +192,7 @@ impl ReplicaManager {
         let Some(throttles) = self.throttles.as_mut().filter(|_| is_listed) else { return false };
         throttles.follower.measure(env.now);
         let Some(rate) = throttles.follower.exceeded else { return false };
-        if throttles.hold_back((tp, Some(self.config.id)), rate, env.now) {
+        if throttles.hold_back((tp, self.config.id), rate, env.now) {
             env.note(|| Note::Replica(tp, ReplicaNote::FollowerThrottled { rate }));
         }
         true
@@ -206,7 +203,7 @@ impl ReplicaManager {
         self.throttles.as_ref().is_some_and(|throttles| {
             throttles
                 .held_back
-                .get(&(tp, Some(follower)))
+                .get(&(tp, follower))
                 .is_some_and(|(at, _)| now <= *at + throttles.longest_pause)
         })
     }
