@@ -116,7 +116,8 @@ notes! {
             /// The partitions that the request writes to.
             partitions: Vec<TopicPartition>,
         },
-        /// No request handler thread is idle, and a request has been in the request queue for a long time.
+        /// No request handler thread is idle, and a request has been in the request queue for a long time. The
+        /// numbers of threads are averages since the queue began to fill.
         HandlersBusy {
             /// The number of handler threads that use or wait for a core.
             on_cpu: u64,

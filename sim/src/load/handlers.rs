@@ -87,8 +87,10 @@ impl Server {
         } else {
             self.handlers.data_plane()
         };
-        if let Some(idle) = handlers.find(|handler| self.handlers.activity(*handler) == Activity::Idle) {
-            self.take_request(idle);
+        match handlers.find(|handler| self.handlers.activity(*handler) == Activity::Idle) {
+            Some(idle) => self.take_request(idle),
+            None if processor == CONTROL_PLANE => {}
+            None => self.on_request_waits(),
         }
         true
     }

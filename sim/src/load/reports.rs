@@ -4,7 +4,7 @@
 //! only when it has become four times as bad, or when it returns after a pause. Reports never affect a run.
 
 use super::Server;
-use super::usage::{RequestTimes, ResourceUsage, Usage};
+use super::usage::{ByActivity, RequestTimes, ResourceUsage, Usage};
 use kafka::ids::ConnectionId;
 use kafka::messages::ApiKey;
 use kafka::note::{BrokerNote, RequestStage};
@@ -30,6 +30,8 @@ pub(super) struct Reports {
     conditions: BTreeMap<&'static str, (Time, u64)>,
     /// The start of the current sample, and the use of the machine until then.
     sample: (Time, Usage),
+    /// The times of the handler threads when the request queue last began to fill.
+    before_queueing: ByActivity,
     /// Whether each stage of each Produce request is reported.
     follows_requests: bool,
 }
@@ -61,19 +63,27 @@ impl Server {
         reported.is_none()
     }
 
+    /// Notes that a request has found no idle handler thread.
+    pub(super) fn on_request_waits(&mut self) {
+        if self.request_queue.requests.len() == 1 {
+            self.reports.before_queueing = self.handlers.usage(self.now).time;
+        }
+    }
+
     /// Reports that all handler threads are busy, if the oldest request in the request queue has waited for long.
+    ///
+    /// The report says what the threads did on average since the queue began to fill. Their current activities would
+    /// mislead, because the check runs just when a thread has stopped waiting.
     pub(super) fn check_queue_time(&mut self) {
         let oldest = self.request_queue.requests.front().and_then(|id| self.peers.get(id)?.call.as_ref());
         let waited = oldest.map_or(Micros::ZERO, |call| call.time_in_stage(self.now));
         if waited >= LONG_QUEUE_TIME && self.is_news("request queue", waited.0) {
-            let threads = self.handlers.usage(self.now).threads;
-            self.report(BrokerNote::HandlersBusy {
-                on_cpu: threads.cpu,
-                on_disk: threads.disk,
-                on_lock: threads.blocked,
-                queued: self.request_queue.requests.len(),
-                waited,
-            });
+            let (before, usage) = (self.reports.before_queueing, self.handlers.usage(self.now));
+            let after = usage.time;
+            let times = [after.cpu - before.cpu, after.disk - before.disk, after.blocked - before.blocked];
+            let [on_cpu, on_disk, on_lock] = apportion(usage.threads.total(), times);
+            let queued = self.request_queue.requests.len();
+            self.report(BrokerNote::HandlersBusy { on_cpu, on_disk, on_lock, queued, waited });
         }
     }
 
@@ -152,5 +162,29 @@ impl Server {
             ];
             self.report(BrokerNote::RequestCompleted { total: times.total(), parts });
         }
+    }
+}
+
+/// Divides `threads` among activities in proportion to their `times`, by the largest remainder.
+fn apportion(threads: u64, mut times: [u64; 3]) -> [u64; 3] {
+    let time_of_one = times.iter().sum::<u64>() / threads.max(1);
+    let mut counts = [0; 3];
+    for _ in 0..threads {
+        let longest = (0..times.len()).max_by_key(|index| times[*index]).expect("there are three activities");
+        times[longest] = times[longest].saturating_sub(time_of_one);
+        counts[longest] += 1;
+    }
+    counts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::apportion;
+
+    #[test]
+    fn each_thread_is_counted_for_one_activity() {
+        assert_eq!(apportion(3, [2, 999, 1999]), [0, 1, 2]);
+        assert_eq!(apportion(1, [40, 30, 30]), [1, 0, 0]);
+        assert_eq!(apportion(8, [0, 500, 0]), [0, 8, 0]);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::Zoom;
 use super::lines::{Scene, Wording, listed, plain};
+use crate::inspect::counted;
 use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::Micros;
 
@@ -21,8 +22,9 @@ pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         BrokerNote::ColdRead { thread, client, took, connections } => {
             let (client, took) = (name(client), time(*took));
+            let connections = counted(*connections as u64, "connection", "connections");
             format!(
-                "network thread {thread} ({connections} connections) waited {took} for the DISK to serve {client}"
+                "network thread {thread} ({connections}) was BLOCKED for {took} by a disk read for {client}"
             )
         }
         BrokerNote::Saturated { resource } => format!("has SATURATED its {resource}"),
@@ -34,19 +36,21 @@ pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         BrokerNote::AcceptorWaits { setting } => format!("DELAYS new connections: it has reached {setting}"),
         BrokerNote::ConnectionClosed { client, setting } => {
-            let line = listed(Zoom::Story, "closes a connection of ", name(client), format!(" ({setting})"));
+            let line =
+                listed(Zoom::Story, "closes its connection from ", name(client), format!(" ({setting})"));
             return Some(Wording { once: true, ..line });
         }
         BrokerNote::ClientHasGone { client, api } => {
-            let before = format!("handles a {} request of ", api.name_in(scene.era()));
-            let line = listed(Zoom::Story, before, name(client), " whose connection is already CLOSED");
+            let before =
+                format!("still handles {} requests from CLOSED connections of ", api.name_in(scene.era()));
+            let line = listed(Zoom::Story, before, name(client), "");
             return Some(Wording { once: true, ..line });
         }
         BrokerNote::LogsLoaded { segments, recovered_bytes, took } => {
-            let took = time(*took);
+            let (segments, took) = (counted(*segments, "log segment", "log segments"), time(*took));
             match recovered_bytes {
-                0 => format!("needs {took} to load {segments} log segments"),
-                bytes => format!("needs {took} to load {segments} log segments and to recover {bytes} bytes"),
+                0 => format!("needs {took} to load {segments}"),
+                bytes => format!("needs {took} to load {segments} and to recover {bytes} bytes"),
             }
         }
         BrokerNote::LogsClosed { took } => format!("needs {} to flush and close its logs", time(*took)),
@@ -82,9 +86,12 @@ fn request_stage(client: &str, stage: RequestStage, thread: usize) -> String {
     }
 }
 
-/// Formats a duration in milliseconds with two decimals.
+/// Formats a duration in milliseconds, rounded to two decimals, or as `0`.
 fn milliseconds(span: Micros) -> String {
-    format!("{}.{:02}", span.0 / 1000, span.0 % 1000 / 10)
+    match (span.0 + 5) / 10 {
+        0 => "0".into(),
+        hundredths => format!("{}.{:02}", hundredths / 100, hundredths % 100),
+    }
 }
 
 /// Formats a duration in whole milliseconds, or in seconds with one decimal from 10 s on.
