@@ -79,7 +79,7 @@ fn a_broker_closes_idle_connections_only_after_the_limit() {
     for (limit, closes) in [(2000, true), (20_000, false)] {
         let story =
             told("4.4", 1, &json!({ "connections.max.idle.ms": limit }), &one_record_each(&json!({})));
-        assert_eq!(story.contains("closes a connection of"), closes, "{story}");
+        assert_eq!(story.contains("closes its connection from"), closes, "{story}");
     }
 }
 
