@@ -35,6 +35,8 @@ pub(in crate::broker) struct ClientQuotas {
     window: QuotaWindow,
     /// The limits from `quota.producer.default` and `quota.consumer.default`.
     static_default: Limits,
+    /// Has a limit for each kind of quota that was set at any time before the last change of `entities`.
+    ever_set: Limits,
     /// The dynamic quotas, by the name under which they are stored ([`ClientQuota::entity`]).
     entities: BTreeMap<Arc<str>, Limits>,
     /// The clients that have sent a request, by client id.
@@ -78,6 +80,7 @@ impl ClientQuotas {
             era: Arc::clone(era),
             window: config.quotas.client_window(),
             static_default: config.quotas.client_defaults(),
+            ever_set: config.quotas.client_defaults(),
             entities: BTreeMap::new(),
             clients: BTreeMap::new(),
             in_progress: BTreeMap::new(),
@@ -105,7 +108,8 @@ impl ClientQuotas {
     /// Replaces the dynamic quotas. Kafka measures a kind of quota, for all clients, only once a quota of that kind is
     /// set. The rates of the other kinds therefore start from zero.
     fn reconfigure(&mut self, entities: BTreeMap<Arc<str>, Limits>) {
-        let in_use = self.entities.values().fold(self.static_default, |all, limits| all.or(*limits));
+        let in_use = self.entities.values().fold(self.ever_set, |all, limits| all.or(*limits));
+        self.ever_set = in_use;
         for quota in ClientQuota::ALL.iter().filter(|quota| in_use.get(**quota).is_none()) {
             self.clients.values_mut().for_each(|client| client.usage.reset(*quota, &self.era.rules));
         }
