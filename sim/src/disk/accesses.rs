@@ -1,4 +1,5 @@
-//! A list of the disk operations of a process, from which the thread model ([`crate::load`]) computes their time.
+//! Records the disk operations of a process, so that the model of a broker's threads ([`crate::load`]) can compute how
+//! long they take.
 
 use super::SimDisk;
 use kafka::disk::FileId;
@@ -27,12 +28,12 @@ fn is_segment(path: &str) -> bool {
 }
 
 impl SimDisk {
-    /// Starts to list the disk's operations.
+    /// Starts to record the operations on this disk.
     pub(crate) fn list_accesses(&mut self) {
         self.accesses.get_or_insert_default();
     }
 
-    /// Removes and returns the operations since the previous call.
+    /// Removes and returns the disk operations that were recorded since the previous call.
     pub(crate) fn take_accesses(&mut self) -> Vec<Access> {
         self.accesses.as_mut().map(std::mem::take).unwrap_or_default()
     }
@@ -60,7 +61,8 @@ impl SimDisk {
         })
     }
 
-    /// Returns the segment number and the length of an open file, if it is a segment and operations are listed.
+    /// Returns the segment number and the length of an open file, if the file is a log segment and the disk records its
+    /// operations.
     #[inline]
     fn listed_segment(&self, file: FileId) -> Option<(u64, u64)> {
         self.accesses.as_ref()?;

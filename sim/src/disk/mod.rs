@@ -118,7 +118,7 @@ pub struct SimDisk {
     felt: u64,
     /// The number of log segments that were ever created.
     segments_created: u64,
-    /// The recent operations, if the thread model needs them.
+    /// The recent disk operations. They are recorded only if the simulator computes their time from hardware limits.
     accesses: Option<Vec<Access>>,
 }
 

@@ -52,7 +52,7 @@ pub(crate) fn blank(length: usize) -> Option<Bytes> {
     ZEROS.get_or_init(|| vec![0; 16 << 20].leak()).get(..length).map(Bytes::from_static)
 }
 
-/// Returns whether the bytes come from [`blank`].
+/// Returns whether the bytes are part of the shared buffer of zeros that [`blank`] returns.
 fn is_blank(bytes: &Bytes) -> bool {
     ZEROS.get().is_some_and(|zeros| std::ptr::eq(zeros.as_ptr(), bytes.as_ptr()))
 }

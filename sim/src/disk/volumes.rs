@@ -107,7 +107,7 @@ impl SimDisk {
         VolumeState { broken: broken || self.broken, full: full || self.full, capacity }
     }
 
-    /// Returns a copy of the volume that contains `path`, or a working volume if it has never had a fault.
+    /// Returns a copy of the volume that contains `path`, or a working volume if that volume has never had a fault.
     fn volume(&self, path: &str) -> Volume {
         self.volume_at(path).map(|number| self.volumes[usize::from(number)].clone()).unwrap_or_default()
     }

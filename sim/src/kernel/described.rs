@@ -1,5 +1,5 @@
-//! Runs a broker whose machine is described: passes its inputs through the thread model ([`crate::load`]), and
-//! performs the model's actions.
+//! Runs a broker for which the scenario sets hardware limits (cores, bandwidth, page cache). Passes the broker's inputs
+//! through the model of its threads ([`crate::load`]), and performs the actions that the model returns.
 
 use super::encoding::EventKind;
 use super::work::{Item, Work};
@@ -18,7 +18,7 @@ use kafka::note::{BrokerNote, Note};
 use std::sync::Arc;
 
 impl World {
-    /// Gives a broker's machine limited capacities and the broker limited threads, or changes the machine.
+    /// Sets or changes the hardware limits of a broker's machine. From then on, the broker's threads are simulated.
     ///
     /// # Panics
     /// If the node is not a broker.
@@ -52,17 +52,18 @@ impl World {
         self.finish(id);
     }
 
-    /// Makes the brokers whose machines are described later report each stage of each Produce request.
+    /// Makes brokers report each stage of each Produce request. Applies to brokers that get hardware limits afterwards.
     pub(crate) fn follow_requests(&mut self) {
         self.kernel.follows_requests = true;
     }
 
-    /// Returns the description of a node's machine, if it has one.
+    /// Returns the hardware limits of a node's machine, if the scenario has set any.
     pub(crate) fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
         Some(self.kernel.machines[usize::from(node.0)].server.as_ref()?.spec())
     }
 
-    /// Returns the use of a broker's threads and machine. `None` if the machine is not described or the broker is down.
+    /// Returns the utilization of a broker's threads and hardware. Returns `None` if the broker has no hardware limits
+    /// or is down.
     pub(crate) fn usage(&self, node: NodeId) -> Option<Usage> {
         let server = self.kernel.machines[usize::from(node.0)].server.as_ref()?;
         (self.nodes.slot(node).status != Status::Down).then(|| server.usage(self.nodes.now))
@@ -77,7 +78,7 @@ impl World {
     /// Returns whether a broker is running, has loaded its logs, and has applied all changes of leaders and ISRs.
     pub(crate) fn is_serving(&self, node: NodeId) -> bool {
         let machine = &self.kernel.machines[usize::from(node.0)];
-        // Every step keeps a broker busy for a microsecond. Loading logs takes longer.
+        // Handling any input keeps a broker busy for a microsecond. A longer time means that it is loading logs.
         self.nodes.broker(node).is_some_and(|broker| broker.is_serving())
             && machine.busy_until.since(self.nodes.now).0 <= 1
             && machine.server.as_ref().is_none_or(|server| !server.changes_partitions())
@@ -91,7 +92,7 @@ impl World {
         self.kernel.machines[usize::from(node.0)].server.as_mut().expect("the node's machine is described")
     }
 
-    /// Handles a packet that reaches a machine. A described machine needs time to receive it.
+    /// Handles a packet that reaches a machine. A machine with hardware limits needs time to receive the packet.
     #[inline(never)]
     pub(super) fn packet_arrives(&mut self, inbound: Inbound) -> Option<EventId> {
         let now = self.nodes.now;
@@ -139,7 +140,7 @@ impl World {
         event
     }
 
-    /// Passes an input to the thread that reads it. The broker handles it at once if it needs no thread.
+    /// Passes an input to the broker thread that reads it. The broker handles an input that needs no thread at once.
     #[inline(never)]
     pub(super) fn offer(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         let connection = match &item.work {
@@ -162,7 +163,7 @@ impl World {
         event
     }
 
-    /// Advances a broker's threads, and performs their actions until one of them is an event.
+    /// Advances a broker's threads, and performs their actions until an action produces a simulation event.
     #[inline(never)]
     pub(super) fn run_threads(&mut self, node: NodeId) -> Option<EventId> {
         let now = self.nodes.now;
@@ -239,13 +240,14 @@ impl World {
         }
     }
 
-    /// Records what happened in a broker's threads between two events. The note belongs to the earlier event.
+    /// Records, for the run's output, what a broker's threads did between two simulation events. The entry is
+    /// attributed to the earlier event.
     fn record_note(&mut self, node: NodeId, note: BrokerNote) {
         let (last, now) = (EventId(self.kernel.events.saturating_sub(1)), self.nodes.now);
         self.apply_effect(node, last, now, Effect::Note(Box::new(Note::Broker(note))));
     }
 
-    /// Runs `action` as an event of a machine in which its process takes no step.
+    /// Runs `action`, such as sending a response, as a simulation event in which the node's process handles no input.
     fn machine_event(
         &mut self,
         node: NodeId,
@@ -259,7 +261,7 @@ impl World {
         event
     }
 
-    /// Kills a broker whose producer state no longer fits into the heap of its described machine.
+    /// Kills a broker whose producer state no longer fits into the heap size that the scenario has set.
     #[inline(never)]
     pub(super) fn check_heap(&mut self, node: NodeId, event: EventId) {
         let heap = self.machine_spec(node).and_then(|spec| spec.heap);
@@ -268,8 +270,8 @@ impl World {
         self.end_process(node, event, LifeEvent::Ended, None);
     }
 
-    /// Discards the threads of a process that has ended or is starting, if its machine is described. The packets that
-    /// the machine was receiving arrive again, so that their senders learn that the connection is gone.
+    /// Discards the simulated threads of a broker with hardware limits that has ended or is starting. The packets that
+    /// its machine was receiving are delivered again, so that their senders learn that the connection is gone.
     pub(crate) fn reset_threads(&mut self, node: NodeId) {
         let now = self.nodes.now;
         let Kernel { machines, scheduler, .. } = &mut self.kernel;

@@ -124,7 +124,7 @@ impl World {
             let (opener, channel) = network
                 .as_accepted(to.connection)
                 .expect("the connection is open, because the request on it was just handled");
-            // A custom process may ask for the empty response to a request with `acks=0`.
+            // Only a user-defined process may wait for a response to an `acks=0` request. That response is empty.
             assert!(
                 response.api().is_some() || matches!(*self.nodes.slot(opener).process, Process::Custom(_)),
                 "{node} sends an empty response to {to:?}, which expects a response"
@@ -192,7 +192,7 @@ impl World {
         slot.status = crate::world::nodes::Status::Down;
         let ended = std::mem::replace(&mut slot.process, std::sync::Arc::clone(&machine.pristine));
         scratch.ended = Some((node, ended));
-        // A broker on a described machine may be busy loading its logs for minutes, but a kill ends that at once.
+        // A broker with hardware limits may be busy loading its logs for minutes, but a kill ends the loading at once.
         let at =
             if machine.server.is_some() { self.nodes.now } else { self.nodes.now.max(machine.busy_until) };
         network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);

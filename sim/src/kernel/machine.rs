@@ -49,7 +49,7 @@ pub struct Machine {
     /// The role of the machine's process, such as active controller. This is the role after the process handled its
     /// last message, command or timer.
     pub(crate) process_role: ProcessRole,
-    /// The broker's threads and the machine's capacities, if a scenario has described the machine.
+    /// The model of the broker's threads and hardware, if the scenario has set hardware limits for this machine.
     pub(crate) server: Option<Box<Server>>,
 }
 

@@ -64,9 +64,9 @@ pub(crate) struct Kernel {
     pub step_cost: Micros,
     /// Whether the checkers of the correctness properties run.
     pub check: bool,
-    /// Whether a scenario has described any broker's machine ([`crate::load`]).
+    /// Whether the scenario has set hardware limits for any broker ([`crate::load`]).
     pub has_described_machines: bool,
-    /// Whether brokers on described machines report each stage of each Produce request.
+    /// Whether brokers with hardware limits report each stage of each Produce request.
     pub follows_requests: bool,
     /// The number of events handled so far.
     pub events: u64,
@@ -109,7 +109,8 @@ pub(crate) struct Scratch {
     pub ended: Option<(NodeId, Arc<Process>)>,
     /// The KRaft controller that handled an input, such as a request, during the current simulation event, if any.
     pub controller: Option<NodeId>,
-    /// The completed requests of described brokers that `trial perf` has not read yet. `None` in any other run.
+    /// The times of the requests that brokers with hardware limits have completed, until `trial perf` reads them.
+    /// `None` unless `trial perf` is running.
     pub request_times: Option<Vec<(NodeId, crate::load::RequestTimes)>>,
 }
 

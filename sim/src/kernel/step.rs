@@ -137,7 +137,7 @@ impl World {
         }
     }
 
-    /// Passes a packet that a machine has received completely to its connection.
+    /// Passes a packet to its connection, after the destination machine has received the whole packet.
     #[inline]
     pub(super) fn packet_received(&mut self, inbound: Inbound) -> Option<EventId> {
         let Inbound { connection: id, direction, packet, cause } = inbound;
@@ -223,7 +223,7 @@ impl World {
         scheduler.turns.set(index, key);
     }
 
-    /// Lets a process handle one input, or passes the input to one of its threads if its machine is described.
+    /// Lets a process handle one input. For a broker with hardware limits, passes the input to one of its threads.
     #[inline]
     fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         match self.kernel.machines[usize::from(node.0)].server {
@@ -354,8 +354,8 @@ impl World {
     }
 
     /// Handles the completion of a client's connection attempt. The client can use the connection only after the server
-    /// has responded to ApiVersions. In the simulation, that response is immediate unless the server is paused or
-    /// its machine is described.
+    /// has responded to ApiVersions. In the simulation, that response is immediate unless the server is paused or has
+    /// hardware limits.
     fn connected(
         &mut self,
         node: NodeId,

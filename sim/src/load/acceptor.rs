@@ -35,7 +35,7 @@ pub(super) struct Acceptor {
     /// The time before which `max.connection.creation.rate` allows no further connection.
     next_allowed: Time,
     pub dropped: u64,
-    /// The time of `Timer::IdleCheck`, if it is set.
+    /// The time of the next check for idle connections (`Timer::IdleCheck`), if one is scheduled.
     idle_check: Option<Time>,
 }
 
@@ -55,7 +55,7 @@ impl Server {
         false
     }
 
-    /// Lets the client's machine send a SYN again later. `attempt` is the number of its earlier SYNs.
+    /// Schedules the client's next retransmission of a SYN. `attempt` is the number of SYNs before the dropped one.
     pub fn repeat_syn(&mut self, id: ConnectionId, attempt: u32, now: Time) {
         self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
     }
@@ -68,7 +68,7 @@ impl Server {
         }
     }
 
-    /// Takes over a connection that was open before the machine was described.
+    /// Starts to track a connection that was already open when the scenario set the broker's hardware limits.
     pub fn adopt(&mut self, id: ConnectionId, client: Client, now: Time) {
         if self.add_peer(id, client, now) {
             let processor = self.next_processor();
@@ -76,7 +76,7 @@ impl Server {
         }
     }
 
-    /// Starts to track a connection. Returns whether it still needs a network thread of the data plane.
+    /// Starts to track a connection. Returns whether the connection still needs a network thread of the data plane.
     fn add_peer(&mut self, id: ConnectionId, client: Client, now: Time) -> bool {
         self.now = now;
         if !self.serves(client.channel) {
@@ -90,7 +90,8 @@ impl Server {
         processor.is_none()
     }
 
-    /// Returns whether the broker's socket server serves a channel. A KRaft controller in the same process has its own.
+    /// Returns whether the broker's socket server accepts this kind of connection. A KRaft controller in the same
+    /// process has its own socket server.
     pub(super) fn serves(&self, channel: Channel) -> bool {
         let is_for_controller = matches!(
             channel,

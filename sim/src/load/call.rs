@@ -1,4 +1,4 @@
-//! A connection as the socket server sees it, and the one request that it may have inside the broker.
+//! A connection to a broker's socket server, and the connection's request in progress, of which there is at most one.
 
 use super::spec::{Cost, Costs, Size};
 use super::usage::RequestTimes;
@@ -25,9 +25,9 @@ pub(super) struct Peer {
     pub client: Client,
     /// The network thread that serves the connection. `None` until the acceptor has assigned one.
     pub processor: Option<usize>,
-    /// What has arrived on the connection and has not been read.
+    /// The requests and other inputs that have arrived on the connection and that the network thread has not read.
     pub unread: VecDeque<Item>,
-    /// The request that is inside the broker. The connection is muted while there is one.
+    /// The request that the broker is processing. The connection is muted while there is such a request.
     pub call: Option<Call>,
     /// The time until which a quota keeps the connection muted.
     pub muted_until: Time,
@@ -38,13 +38,13 @@ pub(super) struct Peer {
 /// A response that has not been sent yet.
 #[derive(Clone, Debug)]
 pub(crate) struct Outgoing {
-    /// The event in which the broker produced the response.
+    /// The simulation event in which the broker produced the response.
     pub cause: EventId,
-    /// The request and its response. `None` for ApiVersions, which the simulated broker does not see.
+    /// The destination and the response. `None` for ApiVersions, which the simulator answers in place of the broker.
     pub reply: Option<(ReplyTo, Box<Response>)>,
 }
 
-/// A request inside the broker.
+/// A request that the broker has read and has not finished responding to.
 #[derive(Clone, Debug)]
 pub(super) struct Call {
     stage: Stage,
@@ -66,7 +66,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    /// Starts the way of a request, or of the ApiVersions request of a new connection.
+    /// Starts to track a request. This may be the ApiVersions request of a new connection.
     pub fn new(item: Item, now: Time) -> Call {
         let (api, size) = match &item.work {
             Work::Request { request, .. } => (Some(request.api()), request_size(request)),
@@ -94,7 +94,7 @@ impl Call {
         }
     }
 
-    /// Moves the request to the next stage. Only `Delayed` may be skipped.
+    /// Moves the request to its next processing stage. Only `Delayed`, the wait in a purgatory, may be skipped.
     pub fn transition(&mut self, to: Stage, now: Time) {
         let (from, next) = (self.stage, self.stage as usize + 1);
         let is_valid = to as usize == next || (from, to) == (Stage::Handling, Stage::Responded);

@@ -5,12 +5,12 @@
 //! 1. It uses the CPU for the request.
 //! 2. It waits until the logs that the request needs are not locked. A Produce request needs its logs. So does a
 //!    follower's Fetch request, because it advances the high watermark.
-//! 3. The broker handles the request in one step. The request may go to a purgatory, where it needs no thread.
-//! 4. The thread waits for the disk if the step's writes need it. Meanwhile it holds the locks of the changed logs.
-//! 5. It uses the CPU for the responses of the step, including those of delayed requests that the step completed.
+//! 3. The broker handles the request atomically. The request may go to a purgatory, where it needs no thread.
+//! 4. The thread waits for the disk if the request's writes need it. Meanwhile it holds the locks of the changed logs.
+//! 5. The thread uses the CPU for the responses, including those of delayed requests that this request completed.
 //!
 //! Left out: Kafka also holds a log's lock while it validates the records; the callback queue of transaction checks. A
-//! delayed request that a step completes waits for that step's disk work, even beyond its own timeout.
+//! delayed request that another request completes waits for that request's disk work, even beyond its own timeout.
 
 use super::pool::CONTROL_PLANE;
 use super::storage::DiskWork;
@@ -28,7 +28,8 @@ use std::collections::VecDeque;
 /// The capacity of the request queue of a control plane listener (KIP-291).
 const CONTROL_PLANE_QUEUE: usize = 20;
 
-/// An estimate of how many partitions without new records cost a Fetch request as much as one that has some.
+/// An estimate of how many partitions without new records need as much CPU time in a Fetch request as one partition
+/// with new records.
 const IDLE_PARTITIONS_PER_ACTIVE: u64 = 10;
 
 /// The state of a request handler thread.
@@ -38,11 +39,11 @@ pub(super) struct Handler {
     connection: Option<ConnectionId>,
     /// The CPU time in nanoseconds for the partitions of a fetch session that the request does not list.
     idle_partitions: u64,
-    /// What remains to do after the broker has handled the request. `None` until then.
+    /// The thread's remaining work after the broker has handled the request. `None` until then.
     rest: Option<Rest>,
 }
 
-/// The work of a request handler thread that follows the broker's step.
+/// The work that remains for a request handler thread after the broker has handled the request.
 #[derive(Clone, Default, Debug)]
 struct Rest {
     locks: Vec<TopicPartition>,
@@ -131,7 +132,7 @@ impl Server {
     }
 
     /// Returns the request of a handler thread for the broker to handle. Returns `None` if the thread must wait for a
-    /// lock, or if the request needs no step of the broker.
+    /// lock, or if there is nothing for the broker to handle, as with ApiVersions.
     pub(super) fn start_step(&mut self, handler: usize) -> Option<Action> {
         let now = self.now;
         let id = self.handlers[handler].connection.expect("a ready handler thread has a request");
@@ -176,8 +177,8 @@ impl Server {
         }
     }
 
-    /// Charges a handler thread for the partitions of its request's fetch session that the request does not list. Kafka
-    /// reads each of them to find out that it has no new records.
+    /// Adds CPU time to a handler thread for the partitions of a fetch session that the Fetch request does not list.
+    /// Kafka reads each of these partitions to find out that it has no new records.
     pub(super) fn count_idle_partitions(&mut self, handler: usize, broker: &Broker) {
         let call = self.handlers[handler].connection.and_then(|id| self.peers.get(&id)?.call.as_ref());
         let idle = call.and_then(|call| {
@@ -187,7 +188,7 @@ impl Server {
         self.handlers[handler].idle_partitions = idle.unwrap_or(0) * each;
     }
 
-    /// Continues a handler thread's work after the broker has handled its request. The step has changed the logs of
+    /// Continues a handler thread's work after the broker has handled its request. The broker has changed the logs of
     /// `changed`, and has produced a response for each connection in `responses`.
     pub(super) fn after_handler_step(
         &mut self,

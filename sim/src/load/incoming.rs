@@ -1,5 +1,5 @@
-//! The data that a described machine receives: packets on its network interface, and the Fetch responses of its replica
-//! fetcher threads (`ReplicaFetcherThread`).
+//! The data that a broker with hardware limits receives: packets on its network interface, and the Fetch responses of
+//! its replica fetcher threads (`ReplicaFetcherThread`).
 //!
 //! Connections share the interface's bandwidth equally, and the packets of one connection stay in order. Each fetcher
 //! thread has its own connection, and handles one response at a time.
@@ -33,7 +33,7 @@ pub(super) type LaneId = (ConnectionId, bool);
 #[derive(Clone, Debug)]
 struct Fetcher {
     busy_since: Time,
-    /// The response that the thread is using the CPU for. `None` while it waits for the disk.
+    /// The Fetch response that the fetcher thread is processing on the CPU. `None` while the thread waits for the disk.
     current: Option<Item>,
     waiting: VecDeque<Item>,
 }
@@ -126,7 +126,7 @@ impl Server {
         }
     }
 
-    /// Says that the broker's next step runs on the replica fetcher thread of a connection.
+    /// Records that the broker handles its next input on the replica fetcher thread of the given connection.
     pub fn step_on_fetcher(&mut self, id: ConnectionId) {
         self.stepping = Thread::Fetcher(id);
     }

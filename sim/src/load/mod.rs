@@ -1,17 +1,19 @@
-//! The threads of a broker and the capacities of its machine, for scenarios that describe their machines.
+//! Models the threads of a broker and the hardware of its machine, for scenarios that set hardware limits.
 //!
 //! ```text
-//!  backlog -> acceptor -> network thread -> request queue -> handler thread -> the broker's step
+//!  backlog -> acceptor -> network thread -> request queue -> handler thread -> request handling
 //!                              ^                                   |                  |
 //!                              +--------- response queue <---------+---- purgatory <--+
 //! ```
 //!
-//! The broker itself still handles one input at a time, in an atomic step. A [`Server`] stands between the network and
-//! the broker. Its queues and timers decide when each step happens and when each response leaves. Threads need the
-//! cores, the disk and the network interface, which they share ([`resource`]).
+//! The simulated broker handles one input (a request, a response or a timer) at a time, atomically. The code calls this
+//! a step. A [`Server`] models the threads between the network and the broker. Its queues and timers decide when the
+//! broker handles each input and when each response is sent. The threads share the cores, the disk and the network
+//! interface ([`resource`]).
 //!
-//! The simulation kernel drives a server in three ways. It offers arriving inputs ([`Server::offer`]). It reports each
-//! step of the broker ([`Server::after_step`]). At [`Server::due`], it performs [`Server::next_action`].
+//! The simulator's event loop calls a [`Server`] in three ways. It passes arriving inputs to [`Server::offer`]. It
+//! calls [`Server::after_step`] after the broker has handled an input. At the time [`Server::due`], it performs the
+//! result of [`Server::next_action`].
 //!
 //! Left out: races between threads, garbage collection, several listeners, a separate disk for each log directory,
 //! limits on background threads and on the threads of a KRaft controller, and the bandwidth of outgoing requests. A
@@ -61,7 +63,7 @@ use resource::Resource;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use storage::Storage;
 
-/// What the simulation kernel must do for a server.
+/// An action that the simulator's event loop must perform for a broker's threads.
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
     /// Let the broker handle a request of `client`, on which its threads have spent `thread_time`.
@@ -70,7 +72,7 @@ pub(crate) enum Action {
     Append(ConnectionId, Item),
     /// Let the broker handle an input that needs no thread.
     Deliver(Item),
-    /// Pass a packet that the network interface has received to its connection.
+    /// Pass a packet to its connection, after the network interface has received the packet.
     Arrive(Inbound),
     /// Repeat the SYN of a connection, after this many attempts were dropped.
     RepeatSyn(ConnectionId, u32),
@@ -78,13 +80,13 @@ pub(crate) enum Action {
     Respond(ConnectionId, Outgoing),
     /// Close a connection.
     Close(ConnectionId),
-    /// End the process, whose shutdown is complete.
+    /// End the broker's process, whose shutdown is complete.
     Exit,
     /// Update the broker's metrics.
     Measure(Measurement),
 }
 
-/// What continues when a job on the cores, the disk or the network interface has finished.
+/// The thread or task that waits for a job on the cores, the disk or the network interface to finish.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Waiter {
     Processor(usize),
@@ -109,7 +111,7 @@ enum Timer {
     Exit,
 }
 
-/// The thread on which a step of the broker runs.
+/// The thread on which the broker handles an input.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 enum Thread {
     /// A request handler thread. `changes_partitions` is true for a request of the controller that changes replicas.
@@ -155,11 +157,11 @@ pub(crate) struct Server {
     lock_waiters: Vec<usize>,
     /// The partitions of each leader or ISR change that still needs CPU time. The first change is using the CPU.
     partition_changes: VecDeque<Vec<TopicPartition>>,
-    /// The thread on which the broker's next step runs.
+    /// The thread on which the broker handles its next input.
     stepping: Thread,
-    /// The number of recovered log bytes whose time has been accounted for.
+    /// The number of recovered log bytes whose recovery time has already been added to the broker's start-up time.
     recovered_bytes: u64,
-    /// Whether the broker was serving requests after its last step.
+    /// Whether the broker was serving requests after it handled its last input.
     is_serving: bool,
     /// Whether the broker has closed its ports to shut down.
     is_closing: bool,
@@ -168,7 +170,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Creates the server of a broker. The newest segments of `disk` are in the page cache.
+    /// Creates the model of a broker's threads and hardware. The newest segments of `disk` start in the page cache.
     pub fn new(spec: MachineSpec, broker: &Broker, disk: &SimDisk, now: Time) -> Server {
         let mut cache = PageCache::new(spec.page_cache);
         for (segment, length) in disk.segments() {
@@ -223,7 +225,7 @@ impl Server {
         &self.spec
     }
 
-    /// Changes the machine. Work that has begun keeps its cost.
+    /// Changes the hardware limits. Work that has already begun keeps the cost that was computed for it.
     pub fn set_spec(&mut self, spec: MachineSpec, now: Time) {
         self.now = now;
         self.cores.set_units(spec.cores, now);
@@ -232,7 +234,7 @@ impl Server {
         self.write_back();
     }
 
-    /// Takes over the slowdown factors of the machine's faults.
+    /// Copies the slowdown factors of the machine's current CPU and disk faults.
     pub fn set_slowdown(&mut self, cpu: u32, disk: &SimDisk) {
         self.cpu_slowdown = u64::from(cpu);
         (_, _, self.storage.slowdown) = disk.troubles();
@@ -289,7 +291,7 @@ impl Server {
         self.storage.cache = PageCache::new(self.spec.page_cache);
     }
 
-    /// Returns whether the port of a channel is closed because the broker is shutting down.
+    /// Returns whether the port for this kind of connection is closed because the broker is shutting down.
     pub fn refuses(&self, channel: Channel) -> bool {
         self.is_exiting || (self.is_closing && self.serves(channel))
     }
@@ -299,8 +301,8 @@ impl Server {
         !self.partition_changes.is_empty()
     }
 
-    /// Takes an input that needs a network thread or a replica fetcher thread. Returns any other input, which the
-    /// broker must handle at once. `channel` is the channel on which a request or a response arrived.
+    /// Queues an input that needs a network thread or a replica fetcher thread. Returns any other input, which the
+    /// broker must handle at once. `channel` is the kind of connection on which a request or a response arrived.
     pub fn offer(&mut self, item: Item, channel: Option<Channel>, now: Time) -> Option<Item> {
         self.now = now;
         match (&item.work, channel) {
@@ -314,7 +316,7 @@ impl Server {
             (&Work::Response { connection, .. }, Some(Channel::Fetcher(_))) => {
                 self.on_fetched(connection, item)
             }
-            // The loss of a connection must not overtake a response that has arrived on it.
+            // The fetcher thread must handle a response that has arrived before it learns of the disconnection.
             (&Work::Lost(connection), _) if self.incoming.is_fetcher_busy(connection) => {
                 self.on_fetched(connection, item)
             }
@@ -327,7 +329,7 @@ impl Server {
         None
     }
 
-    /// Returns the time at which the server next has something to do, or `Time::NEVER`.
+    /// Returns the time at which the broker's threads next have something to do, or `Time::NEVER`.
     pub fn due(&self) -> Time {
         if !self.actions.is_empty() || !self.ready_handlers.is_empty() {
             return self.now;
@@ -337,7 +339,8 @@ impl Server {
         resources.into_iter().map(Resource::next_finish).fold(timer, Time::min)
     }
 
-    /// Advances the threads to `now`, until they need the simulation kernel. Returns `None` if they do not.
+    /// Advances the broker's threads to `now`, and returns the next action that the simulator's event loop must perform
+    /// for them. Returns `None` if there is no such action.
     pub fn next_action(&mut self, now: Time) -> Option<Action> {
         self.now = now;
         if self.is_exiting {

@@ -1,5 +1,5 @@
-//! The page cache of a described machine: which parts of the log segments are in memory, and which are not yet on the
-//! disk.
+//! The page cache of a machine with hardware limits: which parts of the log segments are in memory, and which are not
+//! yet on the disk.
 //!
 //! The least recently used page is evicted first. Index and checkpoint files are small, and count as always cached.
 //!
@@ -120,7 +120,7 @@ impl PageCache {
         bytes
     }
 
-    /// Marks the files as written to the disk for which `is_written` accepts the time at which they became dirty.
+    /// Marks each dirty file as written to the disk if `is_written` returns true for the time when it became dirty.
     pub fn forget_dirty(&mut self, is_written: impl Fn(Time) -> bool) {
         self.dirty.retain(|_, dirty| !is_written(dirty.since));
         self.dirty_bytes = self.dirty.values().map(|dirty| dirty.bytes).sum();

@@ -4,7 +4,7 @@ use super::usage::{Activity, ByActivity, PoolUsage};
 use kafka::time::Time;
 use std::ops::{Index, IndexMut, RangeInclusive};
 
-/// The index of the thread that serves a control plane listener. The threads of the data plane follow it.
+/// The index of the thread that serves a control plane listener. The data plane threads have the higher indexes.
 pub(super) const CONTROL_PLANE: usize = 0;
 
 /// A thread with its own state `T`.
@@ -18,11 +18,11 @@ struct Thread<T> {
 /// The network threads or the request handler threads of a broker.
 #[derive(Clone, Debug)]
 pub(super) struct Pool<T> {
-    /// All threads. After the pool has been made smaller, the last ones only finish their work.
+    /// All threads of the pool. After the pool has shrunk, the surplus threads at the end only finish their work.
     threads: Vec<Thread<T>>,
     /// The configured number of data plane threads.
     size: usize,
-    /// The time that the data plane threads spent in activities that have ended.
+    /// The time that the data plane threads have spent in each activity, without the activities still in progress.
     time: ByActivity,
 }
 

@@ -50,7 +50,7 @@ impl Server {
         self.read_next(id);
     }
 
-    /// Stores a request or a close that has arrived on a connection, until its network thread reads it.
+    /// Stores a request or a disconnection that has arrived on a connection, until the network thread reads it.
     pub(super) fn on_readable(&mut self, id: ConnectionId, item: Item) {
         self.peers.get_mut(&id).expect("the caller has found the connection").unread.push_back(item);
         self.read_next(id);
@@ -160,7 +160,7 @@ impl Server {
         let peer = self.peers.get_mut(&id).expect("the caller has found the connection");
         let call = peer.call.as_mut().expect("the caller has found the request");
         let nanos = transfer_nanos(call.response_size.bytes, self.spec.network);
-        // Another broker's machine takes its own time to receive the response. It does so while the response is sent.
+        // A receiving broker accounts for its own transfer time. Deliver now, so that sending and receiving overlap.
         if peer.client.is_broker
             && let Some(response) = call.response.take()
         {

@@ -1,7 +1,7 @@
-//! Decides which conditions of a broker's threads and machine get a line in the story.
+//! Decides which overload conditions of a broker, such as a full request queue, are printed in a run's output.
 //!
-//! An overloaded broker is slow for thousands of requests. A condition is therefore reported when it begins, and again
-//! only when it has become four times as bad, or when it returns after a pause. Reports never affect a run.
+//! An overloaded broker is slow for thousands of requests. A condition is therefore printed when it begins, and again
+//! only when it has become four times as bad, or when it returns after a pause. Printing never affects a run.
 
 use super::Server;
 use super::usage::{ByActivity, RequestTimes, ResourceUsage, Usage};
@@ -11,26 +11,26 @@ use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// A condition has ended if it was not observed for this long.
+/// An overload condition has ended if it was not observed for this long.
 const PAUSE: Micros = Micros(5_000_000);
-/// A wait in the request queue is reported from this length on.
+/// A wait in the request queue is printed in the run's output if it is at least this long.
 const LONG_QUEUE_TIME: Micros = Micros(100_000);
-/// A network thread's wait for the disk is reported from this length on.
+/// A network thread's wait for the disk is printed in the run's output if it is at least this long.
 const LONG_READ: Micros = Micros(10_000);
-/// The use of a resource is averaged over at least this time.
+/// The utilization of a resource, such as the disk, is averaged over a sampling interval of at least this length.
 const SAMPLE: Micros = Micros(1_000_000);
-/// A resource is saturated if it was in use for this percentage of a sample.
+/// A resource, such as the disk, is saturated if it was in use for at least this percentage of a sampling interval.
 const SATURATED_PERCENT: u64 = 95;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Reports {
-    /// The reports that the simulation kernel has not taken yet.
+    /// The messages for the run's output that the simulator's event loop has not collected yet.
     notes: Vec<BrokerNote>,
-    /// For each condition, when it was last observed, and how bad it was when it was last reported.
+    /// For each overload condition, when it was last observed, and its severity when it was last printed.
     conditions: BTreeMap<&'static str, (Time, u64)>,
-    /// The start of the current sample, and the use of the machine until then.
+    /// The start of the current sampling interval, and the use of the threads and the hardware until then.
     sample: (Time, Usage),
-    /// The times of the handler threads when the request queue last began to fill.
+    /// The time that the handler threads had spent in each activity when the request queue last began to fill.
     before_queueing: ByActivity,
     /// Whether each stage of each Produce request is reported.
     follows_requests: bool,
@@ -46,7 +46,7 @@ impl Server {
         self.reports.follows_requests
     }
 
-    /// Removes and returns the reports since the previous call.
+    /// Removes and returns the messages for the run's output that were added since the previous call.
     pub fn take_reports(&mut self) -> Vec<BrokerNote> {
         std::mem::take(&mut self.reports.notes)
     }
@@ -55,7 +55,7 @@ impl Server {
         self.reports.notes.push(note);
     }
 
-    /// Notes that a condition holds now, with the given severity. Returns whether to report it.
+    /// Records that an overload condition holds now, with the given severity. Returns whether to print the condition.
     pub(super) fn is_news(&mut self, condition: &'static str, severity: u64) -> bool {
         let known = self.reports.conditions.get(condition).filter(|(last, _)| self.now.since(*last) <= PAUSE);
         let reported = known.map(|(_, reported)| *reported).filter(|reported| severity < 4 * reported);
@@ -63,7 +63,7 @@ impl Server {
         reported.is_none()
     }
 
-    /// Notes that a request has found no idle handler thread.
+    /// Records that a request has found no idle handler thread.
     pub(super) fn on_request_waits(&mut self) {
         if self.request_queue.requests.len() == 1 {
             self.reports.before_queueing = self.handlers.usage(self.now).time;
@@ -72,7 +72,7 @@ impl Server {
 
     /// Reports that all handler threads are busy, if the oldest request in the request queue has waited for long.
     ///
-    /// The report says what the threads did on average since the queue began to fill. Their current activities would
+    /// The message says what the threads did on average since the queue began to fill. Their current activities would
     /// mislead, because the check runs just when a thread has stopped waiting.
     pub(super) fn check_queue_time(&mut self) {
         let oldest = self.request_queue.requests.front().and_then(|id| self.peers.get(id)?.call.as_ref());
@@ -103,7 +103,7 @@ impl Server {
         }
     }
 
-    /// Ends the current sample if it is long enough, and reports the resources that were saturated during it.
+    /// Ends the current sampling interval if it is long enough, and reports the resources that were saturated in it.
     pub(super) fn check_saturation(&mut self) {
         let (since, before) = &self.reports.sample;
         if self.now.since(*since.max(&self.started)) < SAMPLE {
@@ -139,7 +139,7 @@ impl Server {
         self.report_stage(id, stage, thread);
     }
 
-    /// Reports the stage of a connection's request, if it is a Produce request and requests are followed.
+    /// Reports the stage of a connection's request, if it is a Produce request and `follows_requests` is set.
     pub(super) fn report_stage(&mut self, id: ConnectionId, stage: RequestStage, thread: usize) {
         if self.reports.follows_requests
             && let Some(peer) = self.peers.get(&id)
@@ -150,7 +150,7 @@ impl Server {
         }
     }
 
-    /// Reports the times of a completed request, if it is a Produce request and requests are followed.
+    /// Reports the times of a completed request, if it is a Produce request and `follows_requests` is set.
     pub(super) fn report_times(&mut self, times: &RequestTimes) {
         if self.reports.follows_requests && times.api == Some(ApiKey::Produce) {
             let parts = vec![

@@ -1,7 +1,8 @@
 //! A resource that concurrent jobs share equally: the cores, the disk, or one direction of the network interface.
 //!
-//! With `n` jobs on `k` units, each job advances at `min(1, k / n)` of full speed. This is what time slicing does for
-//! threads, and roughly what TCP does for connections. A short job is therefore not stuck behind a long one.
+//! With `n` jobs on `k` units (such as cores), each job advances at `min(1, k / n)` of full speed. This is what time
+//! slicing does for threads, and roughly what TCP does for connections. A short job therefore does not wait for a long
+//! one to finish.
 
 use super::usage::ResourceUsage;
 use kafka::time::{Micros, Time};
@@ -24,11 +25,11 @@ pub(super) fn to_micros(nanos: u64) -> Micros {
     Micros(nanos.min(LONGEST_JOB).div_ceil(NANOS_PER_MICRO))
 }
 
-/// A shared resource. `W` identifies what waits for a job.
+/// A shared resource, such as the cores or the disk. `W` identifies the thread or task that waits for a job.
 #[derive(Clone, Debug)]
 pub(super) struct Resource<W> {
     units: u64,
-    /// The unfinished jobs: the value of `progress` at which each finishes, its sequence number, and its waiter.
+    /// The unfinished jobs: the value of `progress` at which each finishes, its sequence number, and who waits for it.
     jobs: BinaryHeap<Reverse<(u64, u64, W)>>,
     /// The nanoseconds of work that a job would have received by `updated` if it had always been present.
     progress: u64,
@@ -54,7 +55,7 @@ impl<W: Copy + Ord> Resource<W> {
         self.units = u64::from(units);
     }
 
-    /// Adds a job that takes `nanos` if it has a unit to itself.
+    /// Adds a job that takes `nanos` if it does not have to share a core, the disk or the network interface.
     pub fn submit(&mut self, nanos: u64, waiter: W, now: Time) {
         self.advance(now);
         self.submitted += 1;
@@ -75,7 +76,7 @@ impl<W: Copy + Ord> Resource<W> {
         self.updated + to_micros(remaining.saturating_mul(jobs).div_ceil(jobs.min(self.units)))
     }
 
-    /// Removes a job that has finished by `now`, and returns its waiter.
+    /// Removes a job that has finished by `now`, and returns the thread or task that waits for the job.
     pub fn take_finished(&mut self, now: Time) -> Option<W> {
         if self.next_finish() > now {
             return None;
@@ -93,8 +94,8 @@ impl<W: Copy + Ord> Resource<W> {
         }
     }
 
-    /// Returns for how many microseconds the jobs have advanced since `updated`. They stop when one of them has
-    /// finished and is not taken, which happens while the process is paused.
+    /// Returns for how many microseconds the jobs have advanced since `updated`. All jobs stop while a finished job has
+    /// not been removed, which happens while the broker's process is paused.
     fn working_time(&self, now: Time) -> u64 {
         now.min(self.next_finish()).since(self.updated).0
     }

@@ -1,4 +1,4 @@
-//! The description of a broker's machine: its capacities, and the CPU time that each kind of work needs.
+//! The hardware limits of a broker's machine, and the CPU time that each kind of work needs.
 
 use kafka::time::Micros;
 
@@ -49,13 +49,13 @@ pub(crate) struct Size {
 /// The CPU time that one thread needs for one kind of request, in nanoseconds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Cost {
-    /// The time for each request.
+    /// The CPU time for each request.
     pub request: u64,
-    /// The time for each partition after the first.
+    /// The CPU time for each partition after the first.
     pub partition: u64,
-    /// The time for each 1,000 bytes.
+    /// The CPU time for each 1,000 bytes.
     pub kilobyte: u64,
-    /// The time for each record.
+    /// The CPU time for each record.
     pub record: u64,
 }
 
@@ -76,27 +76,27 @@ impl Cost {
 /// measured on a real broker and which are estimates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Costs {
-    /// A network thread reads a Produce request and writes its response.
+    /// The CPU time for a network thread to read a Produce request and write its response.
     pub produce_network: Cost,
-    /// A request handler thread validates and appends the records of a Produce request.
+    /// The CPU time for a request handler thread to validate and append the records of a Produce request.
     pub produce_handler: Cost,
-    /// A network thread reads a Fetch request and writes its response.
+    /// The CPU time for a network thread to read a Fetch request and write its response.
     pub fetch_network: Cost,
-    /// A request handler thread finds the records for a Fetch request.
+    /// The CPU time for a request handler thread to find the records for a Fetch request.
     pub fetch_handler: Cost,
-    /// A network thread reads any other request and writes its response.
+    /// The CPU time for a network thread to read a request other than Produce or Fetch and write its response.
     pub other_network: Cost,
-    /// A request handler thread handles any other request.
+    /// The CPU time for a request handler thread to handle a request other than Produce or Fetch.
     pub other_handler: Cost,
-    /// A replica fetcher thread reads a Fetch response and appends its records.
+    /// The CPU time for a replica fetcher thread to read a Fetch response and append its records.
     pub replica_fetcher: Cost,
-    /// A network thread sets up a new connection. A TLS handshake makes this much larger.
+    /// The CPU time for a network thread to set up a new connection. A TLS handshake makes this much larger.
     pub connection: u64,
-    /// The broker applies a new leader, ISR or replica assignment to one partition.
+    /// The CPU time to apply a new leader, ISR or replica assignment to one partition.
     pub partition_change: u64,
-    /// The broker loads one log segment at start-up, or closes one log at shutdown.
+    /// The CPU time to load one log segment at start-up, or to close one log at shutdown.
     pub segment: u64,
-    /// The broker recovers 1,000 bytes of a log after an unclean shutdown.
+    /// The CPU time to recover 1,000 bytes of a log after an unclean shutdown.
     pub recovery_kilobyte: u64,
 }
 

@@ -1,20 +1,20 @@
-//! Accounts for one step of a broker on a described machine: which thread did the work, how long the work takes, and
-//! when its responses and requests leave.
+//! Computes the cost of one input (a request, a response or a timer) that a broker with hardware limits has handled:
+//! which thread did the work, how long the work takes, and when the resulting responses and requests are sent.
 //!
-//! | the step handles                     | its thread                | what waits for the step's disk work         |
+//! | the input                            | its thread                | what waits for the input's disk work        |
 //! |--------------------------------------|---------------------------|---------------------------------------------|
 //! | a request                            | a request handler thread  | that thread, its locks and its responses    |
 //! | a replica fetcher's response         | that fetcher thread       | its next Fetch request                      |
-//! | a message of the KRaft quorum        | the Raft thread           | the messages that the step sends            |
+//! | a message of the KRaft quorum        | the Raft thread           | the messages that the broker sends for it   |
 //! | anything during start-up or shutdown | the log recovery threads  | the whole broker                            |
 //! | anything else, such as a timer       | a background thread       | nothing                                     |
 //!
-//! A change of a partition's leader or ISR takes effect in its step. The partition's log is then locked until the
-//! broker has spent the CPU time for all the changes of that step.
+//! A change of a partition's leader or ISR takes effect as soon as the broker handles the input. The partition's log is
+//! then locked until the broker has spent the CPU time for all the changes that this input caused.
 //!
-//! Left out: logs are loaded and closed in one step, before their time passes. A kill or a power failure during that
-//! time therefore does not interrupt a recovery or a flush. Kafka's KRaft controller and ZooKeeper client keep running
-//! meanwhile; here they wait too.
+//! Left out: logs are loaded and closed atomically, and the time for that passes afterwards. A kill or a power failure
+//! during that time therefore does not interrupt a recovery or a flush. Kafka's KRaft controller and ZooKeeper client
+//! keep running meanwhile; in the simulation they wait too.
 
 use super::acceptor::Acceptor;
 use super::call::{Outgoing, response_size};
@@ -30,34 +30,35 @@ use kafka::node::{Effect, ExitReason};
 use kafka::note::{BrokerNote, Note, RequestStage};
 use kafka::time::{Micros, Time};
 
-/// What a broker did in one step.
+/// What a broker did when it handled one input: a request, a response or a timer.
 pub(crate) struct Step<'a> {
     pub event: EventId,
-    /// The broker after the step.
+    /// The broker after it has handled the input.
     pub broker: &'a mut Broker,
-    /// The step's effects. The server removes those that it performs later.
+    /// The actions that the broker asks for, such as sending a response. [`Server::after_step`] removes those that must
+    /// happen later.
     pub effects: &'a mut Vec<Effect>,
     pub accesses: Vec<Access>,
     /// The partitions whose replicas changed.
     pub changed: &'a [TopicPartition],
-    /// The CPU time of a step for which the machine has no specific cost.
+    /// The CPU time for an input whose kind has no cost of its own in the machine's list of CPU costs.
     pub default_cost: Micros,
 }
 
-/// The delays that a step causes.
+/// The delays that result from a broker's handling of one input.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Delays {
-    /// The time until the broker can take its next step.
+    /// The time until the broker can handle its next input.
     pub blocks: Micros,
-    /// The time until the step's requests leave.
+    /// The time until the broker sends the requests that result from the input.
     pub leaves: Micros,
 }
 
-/// The time between two steps of different threads. Steps are atomic, so they cannot overlap.
+/// The time between two inputs that different threads handle. The simulated broker handles only one input at a time.
 const BETWEEN_STEPS: Micros = Micros(1);
 
 impl Server {
-    /// Accounts for the step that the broker has just taken.
+    /// Accounts for the CPU time and the disk time of the input that the broker has just handled.
     #[inline(never)]
     pub fn after_step(&mut self, step: Step<'_>, now: Time) -> Delays {
         self.now = now;
@@ -109,7 +110,7 @@ impl Server {
         delays
     }
 
-    /// Frees the thread that was about to take a step, if the step did not happen because its connection was closed.
+    /// Frees the thread that was about to handle an input, if the input was dropped because its connection was closed.
     pub fn cancel_step(&mut self) {
         match std::mem::take(&mut self.stepping) {
             Thread::Handler { handler, .. } => {
@@ -120,8 +121,8 @@ impl Server {
         }
     }
 
-    /// Moves the responses of a step from `effects` to their requests, and returns their connections. Also forgets the
-    /// connections that the step closes.
+    /// Moves the responses that the broker has just produced from `effects` to their requests, and returns their
+    /// connections. Also stops tracking the connections that the broker has just closed.
     fn take_responses(&mut self, cause: EventId, effects: &mut Vec<Effect>) -> Vec<ConnectionId> {
         let mut responses = Vec::new();
         effects.retain_mut(|effect| match effect {
@@ -130,7 +131,7 @@ impl Server {
                 true
             }
             Effect::Reply { to, response } => {
-                // A request that arrived before the machine was described has no `Call`.
+                // A request that arrived before the scenario set the hardware limits is not tracked as a `Call`.
                 let call = self.call_mut(to.connection).filter(|call| call.stage() >= RequestStage::Handling);
                 let Some(call) = call else { return true };
                 call.response_size = response_size(response);
@@ -144,8 +145,8 @@ impl Server {
         responses
     }
 
-    /// Assigns a step's reads from the disk to its largest Fetch response. Kafka's handler only locates the records,
-    /// and the network thread reads them when it sends the response.
+    /// Assigns the disk reads in `disk` to the largest Fetch response in `responses`. Kafka's request handler only
+    /// locates the records, and the network thread reads them when it sends the response.
     fn leave_cold_read_to_network_thread(&mut self, disk: &mut DiskWork, responses: &[ConnectionId]) {
         let size = |id: &ConnectionId| {
             let call = self.peers.get(id)?.call.as_ref().filter(|call| call.api == Some(ApiKey::Fetch))?;
@@ -159,7 +160,7 @@ impl Server {
         }
     }
 
-    /// Returns the time that a step takes to load, recover, flush or close logs.
+    /// Returns the time that the broker needs for the logs that it has just loaded, recovered, flushed or closed.
     fn loading_time(&mut self, step: &Step<'_>, disk: DiskWork) -> Micros {
         let in_total = if disk.opened > 0 { step.broker.recovered_bytes() } else { 0 };
         let recovered = in_total.saturating_sub(self.recovered_bytes);

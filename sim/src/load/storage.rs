@@ -16,14 +16,14 @@ use kafka::note::BrokerNote;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// The disk operations of one step of a broker, summed up.
+/// The sum of the disk operations that a broker performed while it handled one request, response or timer.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct DiskWork {
-    /// The disk time for appends and flushes that the step's thread must wait for, in nanoseconds.
+    /// The disk time for appends and flushes that the calling thread must wait for, in nanoseconds.
     pub write: u64,
     /// The disk time for reads of data that is not in the page cache, in nanoseconds.
     pub read: u64,
-    /// The number of bytes that `read` is for.
+    /// The number of bytes that were read from the disk because they were not in the page cache.
     pub cold_bytes: u64,
     /// Whether `write` includes the flush of a segment.
     pub flushes_segment: bool,
@@ -57,7 +57,7 @@ pub(super) struct Storage {
     background_since: Time,
     /// Whether the operating system is writing dirty data.
     is_writing_back: bool,
-    /// Whether `Timer::DirtyDataExpires` is set.
+    /// Whether the timer for writing back old dirty data (`Timer::DirtyDataExpires`) is set.
     awaits_expiry: bool,
 }
 
@@ -78,7 +78,7 @@ impl Storage {
 }
 
 impl Server {
-    /// Applies the disk operations of one step to the page cache, and returns the time that they need.
+    /// Applies the disk operations for one input of the broker to the page cache, and returns the time that they need.
     ///
     /// `is_loading` is true while the broker starts or shuts down. The simulated broker then scans segments that Kafka
     /// does not read, so reads are not put into the page cache.

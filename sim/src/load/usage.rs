@@ -1,4 +1,5 @@
-//! What the thread model measures: how threads and resources spent their time, and how long each request took.
+//! The measurements of a broker with hardware limits: how its threads and hardware spent their time, and how long each
+//! request took.
 
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
@@ -123,7 +124,7 @@ impl RequestTimes {
     }
 }
 
-/// A duration that the thread model has measured.
+/// A duration that was measured for the metrics of a broker with hardware limits.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Measurement {
     /// The broker has sent the last byte of a response.

@@ -1,4 +1,4 @@
-//! The lines about the threads and the machine of a broker whose machine is described.
+//! The lines of a run's output about the threads and the hardware of a broker with hardware limits.
 
 use super::Zoom;
 use super::lines::{Scene, Wording, listed, plain};
@@ -6,7 +6,7 @@ use crate::inspect::counted;
 use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::Micros;
 
-/// Returns the line for a note about threads, queues or connections, or `None` for any other note.
+/// Returns the output line for an event about a broker's threads, queues or connections, or `None` for any other event.
 pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
     let name = |node: &kafka::ids::NodeId| scene.nodes.name(*node);
     let text = match note {

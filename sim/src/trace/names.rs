@@ -190,7 +190,7 @@ impl Names {
         self.cells_from(partition, batches, Offset(i64::MIN))
     }
 
-    /// Formats a list of batches like [`Names::cells`], but omits the records below the offset `from`.
+    /// Formats a list of record batches like [`Names::cells`], but omits the records below the offset `from`.
     pub(super) fn cells_from<'a>(
         &self,
         partition: TopicPartition,

@@ -442,7 +442,7 @@ impl Recorder {
         table
     }
 
-    /// Adds the lines for the timer tasks that have moved to a lower timing wheel by `now`.
+    /// Adds the output lines for the purgatory's timer tasks that have moved to a lower timing wheel by `now`.
     #[inline]
     fn add_timer_moves(&mut self, now: Time) {
         while let Some(timer_move) = self.timer_moves.pop_due(now) {
@@ -455,7 +455,8 @@ impl Recorder {
         if self.tables.are_due(line.at) {
             self.draw();
         }
-        // A move is not an event of the simulator. Its line takes the event and the lanes of the line before it.
+        // A timer task's move to a lower wheel is not a simulation event. Its output line therefore copies the event
+        // number and the broker status columns of the previous line.
         if let Some(Entry::Line(last)) = self.entries.iter().rfind(|entry| matches!(entry, Entry::Line(_))) {
             (line.event, line.until, line.lanes) = (last.until, last.until, Arc::clone(&last.lanes));
         }

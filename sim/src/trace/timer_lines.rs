@@ -1,8 +1,8 @@
-//! The lines that show a delayed Produce request in the purgatory's timing wheels.
+//! The lines of a run's output that show a delayed Produce request in the purgatory's timing wheels.
 //!
 //! A simulated broker does not wake up when a bucket expires. It reports all the buckets of a timer task when it adds
-//! the task, and the recorder prints each move to a lower wheel when the run reaches its time. The moves of a task end
-//! when the task is cancelled or the broker's process ends, but not while the process is paused.
+//! the task, and each move to a lower wheel is printed when the run reaches the time of that move. The moves of a task
+//! end when the task is cancelled or the broker's process ends, but not while the process is paused.
 
 use super::entry::Line;
 use super::fact::Fact;
@@ -13,7 +13,7 @@ use kafka::ids::{NodeId, TopicPartition};
 use kafka::note::{BrokerNote, Note};
 use kafka::time::{Micros, Time};
 
-/// The line for a timer task's move to a lower wheel.
+/// The output line for a timer task's move to a lower timing wheel.
 #[derive(Clone, Debug)]
 pub(super) struct Move {
     pub task: u32,
@@ -21,7 +21,7 @@ pub(super) struct Move {
     pub kind: Option<Kind>,
 }
 
-/// The moves of timer tasks whose time the run has not reached yet, earliest first.
+/// The future moves of timer tasks to lower timing wheels, earliest first.
 #[derive(Clone, Default, Debug)]
 pub(super) struct PendingMoves(Vec<Move>);
 
@@ -30,13 +30,14 @@ impl PendingMoves {
         self.0.insert(self.0.partition_point(|known| known.line.at <= new.line.at), new);
     }
 
-    /// Removes and returns the earliest move, if it happens by `now`.
+    /// Removes and returns the earliest move of a timer task to a lower timing wheel, if the move happens by `now`.
     #[inline]
     pub fn pop_due(&mut self, now: Time) -> Option<Move> {
         self.0.first().is_some_and(|first| first.line.at <= now).then(|| self.0.remove(0))
     }
 
-    /// Discards the moves that cannot happen after this event on `node`.
+    /// Discards the future timing wheel moves of a timer task that `node` has cancelled, or of all the tasks of `node`
+    /// if its process has ended.
     #[inline]
     pub fn discard_after(&mut self, node: NodeId, fact: &Fact<'_>) {
         match fact {
@@ -51,7 +52,8 @@ impl PendingMoves {
     }
 }
 
-/// If an event reports a new timer task, returns its moves: the task, the time until the move, and the move's note.
+/// If an event reports a new timer task, returns the task's moves to lower timing wheels. Each entry has the task's id,
+/// the time until the move, and the event to print for the move.
 pub(super) fn moves_of(fact: &Fact<'_>) -> Vec<(u32, Micros, Note)> {
     let Fact::Note(Note::Broker(BrokerNote::TimerTaskAdded { task, partitions, timeout, buckets })) = fact
     else {
@@ -96,7 +98,7 @@ fn bucket_text((wheel, index, expires_after): &(u32, u32, Micros)) -> String {
     format!("wheel {wheel} (tick {tick_ms} ms), bucket {index}, due in {expires_after}")
 }
 
-/// Formats a duration in milliseconds, rounded to the nearest.
+/// Formats a duration in milliseconds, rounded to the nearest millisecond.
 fn millis(span: Micros) -> String {
     format!("{} ms", (span.0 + 500) / 1000)
 }

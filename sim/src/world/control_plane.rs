@@ -84,7 +84,8 @@ impl ControlPlane for ZooKeeper {
         {
             return Some(held.adding.clone());
         }
-        // Up to Kafka 2.3, ZooKeeper does not store which replicas are new. They are the targets outside the ISR.
+        // Up to Kafka 2.3, ZooKeeper does not store which replicas are new. Count the target replicas outside the ISR
+        // as new.
         let (ZnodeData::ReassignPartitions(targets), _) = self.get(znode::REASSIGN_PARTITIONS)? else {
             return None;
         };

@@ -54,7 +54,7 @@ impl World {
         self.operator_mut(operator).prepare_move(broker, request)
     }
 
-    /// Returns the admin tools that run on `operator`, to prepare a command.
+    /// Returns the admin tools that run on the node `operator`, so that the caller can prepare an admin command.
     pub(crate) fn operator_mut(&mut self, operator: NodeId) -> &mut Operator {
         match Arc::make_mut(&mut self.nodes.slots[usize::from(operator.0)].process) {
             Process::Operator(tools) => tools,

@@ -1,6 +1,7 @@
 //! Connects the metrics to the simulated cluster: samples them as virtual time passes, and reads their current values.
 //!
-//! A sample is taken between two events and only reads state, so it does not change the run hash.
+//! A sample is taken between two simulation events and only reads state, so it does not change the hash of the run's
+//! events.
 
 use super::World;
 use crate::load::Usage;
@@ -9,7 +10,7 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 
 impl World {
-    /// Starts collecting metrics. This does not change the run hash.
+    /// Starts collecting metrics. This does not change the hash of the run's events.
     pub fn measure(&mut self) {
         self.metrics.keep(&self.nodes);
         for (_, node) in self.nodes.broker_nodes() {
@@ -24,7 +25,7 @@ impl World {
         self.metrics.read(&self.nodes, node, name, self.usage(node).as_ref())
     }
 
-    /// Takes the samples that are due at or before `until`. No event may be scheduled before that time.
+    /// Takes the metric samples that are due at or before `until`. No simulation event may be scheduled before then.
     #[inline]
     pub(crate) fn sample_metrics(&mut self, until: Time) {
         while let Some(due) = self.metrics.next_sample().filter(|due| *due <= until) {

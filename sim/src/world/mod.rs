@@ -180,7 +180,7 @@ impl World {
         self.kernel.machines[usize::from(node.0)].pristine = Arc::clone(&slot.process);
     }
 
-    /// Makes every broker report the timer tasks of its delayed Produce requests. Must be called before they start.
+    /// Makes every broker report the timer tasks of its delayed Produce requests. Call this before the brokers start.
     pub(crate) fn report_timer_tasks(&mut self) {
         for node in self.nodes.broker_nodes().map(|(_, node)| node).collect::<Vec<_>>() {
             self.replace_process(node, |process| {
