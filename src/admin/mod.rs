@@ -276,7 +276,7 @@ impl Operator {
     }
 
     /// Queues a change of client quotas (`kafka-configs.sh --alter --entity-type clients`), and returns the command
-    /// that starts the change. The command is a change of broker settings that has no settings.
+    /// that starts the change. That command is an `AlterBrokerConfig` with an empty map of settings.
     pub fn prepare_quota_change(&mut self, request: AlterClientQuotasRequest) -> Command {
         self.quota_changes.push_back(request);
         Command::AlterBrokerConfig { broker: None, settings: BTreeMap::new() }

@@ -2,9 +2,10 @@
 //!
 //! 1. The quota of a client id is its own, or else that of the default client, or else `quota.producer.default` or
 //!    `quota.consumer.default`. All clients with the same id share one rate.
-//! 2. A request counts when its response is ready, even if the client has disconnected by then.
-//! 3. If the client is then above a quota, the broker either holds the response for the throttle time, or responds at
-//!    once and mutes the connection (rule `quota-response`). A request that arrives on a muted connection waits here.
+//! 2. A request counts towards the quotas when its response is ready, even if the client has disconnected by then.
+//! 3. If the client is then above a quota, the broker either holds the response for the throttle time (before 2.0), or
+//!    responds at once and mutes the connection. See `rules/broker/quota_response.rs`. A request that arrives on a
+//!    muted connection waits in this module.
 //!
 //! Left out: quotas of users, because connections have no principal; quotas for admin tools; the throttle time in
 //! responses other than Produce and Fetch, whose connections are muted all the same.
@@ -25,17 +26,18 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The throttle time up to which its growth is not reported.
+/// A client's growing throttle time is reported again only once it is more than twice this duration.
 const SHORT_THROTTLE: Micros = Micros::from_millis(1000);
 
-/// A broker's client quotas. A broker has them only after a quota was set.
+/// A broker's client quotas. This state exists only after a quota was set.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct ClientQuotas {
     era: Arc<Era>,
     window: QuotaWindow,
     /// The limits from `quota.producer.default` and `quota.consumer.default`.
     static_default: Limits,
-    /// Has a limit for each kind of quota that was set at any time before the last change of `entities`.
+    /// The kinds of quota that were set at any time before the last change of `entities`. Each such kind has a limit
+    /// here.
     ever_set: Limits,
     /// The dynamic quotas, by the name under which they are stored ([`ClientQuota::entity`]).
     entities: BTreeMap<Arc<str>, Limits>,
@@ -43,7 +45,7 @@ pub(in crate::broker) struct ClientQuotas {
     clients: BTreeMap<Arc<str>, Client>,
     /// The clients' requests that are being handled.
     in_progress: BTreeMap<ReplyTo, InProgress>,
-    /// The sender, thread time and start of the request that the broker receives next.
+    /// The sender, the thread time and the start time of the request that the broker receives next.
     next_request: Option<(NodeId, Micros, Time)>,
     /// The connections that wait for the end of a throttle time.
     throttled: BTreeMap<ConnectionId, ThrottledChannel>,
@@ -60,7 +62,7 @@ struct Client {
 #[derive(Clone, Debug)]
 struct InProgress {
     client_id: Arc<str>,
-    /// What the request counts towards the quotas, or `None` once it has been counted.
+    /// The usage that the request adds to its client's quotas, or `None` once that usage has been counted.
     charge: Option<Charge>,
     throttle_time: Micros,
 }
@@ -68,7 +70,7 @@ struct InProgress {
 #[derive(Clone, Debug)]
 struct ThrottledChannel {
     until: Time,
-    /// The response that the broker holds, before KIP-219.
+    /// The response that the broker holds until the throttle time ends. Only releases before KIP-219 hold responses.
     response: Option<(ReplyTo, Response)>,
     /// The requests that have arrived while the connection was muted.
     unread: Vec<(RequestContext, Request)>,
@@ -106,7 +108,7 @@ impl ClientQuotas {
     }
 
     /// Replaces the dynamic quotas. Kafka measures a kind of quota, for all clients, only once a quota of that kind is
-    /// set. The rates of the other kinds therefore start from zero.
+    /// set. The measured rates of the kinds that were never set before are therefore reset to zero.
     fn reconfigure(&mut self, entities: BTreeMap<Arc<str>, Limits>) {
         let in_use = self.entities.values().fold(self.ever_set, |all, limits| all.or(*limits));
         self.ever_set = in_use;
@@ -119,7 +121,7 @@ impl ClientQuotas {
         self.clients = clients;
     }
 
-    /// Starts to track a client's request. Returns the request, unless it must wait because its connection is muted.
+    /// Starts to track a client's request. Returns the request, or `None` if it must wait on a muted connection.
     fn admit(&mut self, client_id: &Arc<str>, context: RequestContext, request: Request) -> Option<Request> {
         let charge = match &request {
             Request::Produce(produce) => {
@@ -152,7 +154,7 @@ impl ClientQuotas {
         Some(request)
     }
 
-    /// Returns `max_bytes` of a Fetch request, reduced to what the client's quota allows (rule `quota-fetch-size`).
+    /// Returns `max_bytes` of a Fetch request, reduced to what the client's quota allows (from Kafka 2.5).
     pub fn limit_fetch(&self, request: ReplyTo, max_bytes: u32, env: &mut Env<'_>) -> u32 {
         let client = self.in_progress.get(&request).map(|tracked| &self.clients[&tracked.client_id]);
         let Some(limit) = client.and_then(|client| client.limits.get(ClientQuota::Fetch)) else {
@@ -164,12 +166,12 @@ impl ClientQuotas {
         })
     }
 
-    /// Counts a Fetch response of this size. Returns whether the broker must send an empty response instead.
+    /// Counts a Fetch response of this size towards the quotas. Returns whether an empty response must replace it.
     pub fn withholds_fetch(&mut self, request: ReplyTo, bytes: u64, env: &mut Env<'_>) -> bool {
         self.charge(request, bytes, env) > Micros::ZERO && self.era.rules.quota_response.empties_fetches()
     }
 
-    /// Counts a request towards its client's quotas unless it has been counted, and returns its throttle time.
+    /// Counts a request towards its client's quotas, at most once, and returns the request's throttle time.
     fn charge(&mut self, request: ReplyTo, response_bytes: u64, env: &mut Env<'_>) -> Micros {
         let Some(tracked) = self.in_progress.get_mut(&request) else { return Micros::ZERO };
         let charge = match tracked.charge.take() {
@@ -192,14 +194,15 @@ impl ClientQuotas {
         time
     }
 
-    /// Counts the requests that the broker has completed in this step. Holds the responses or mutes the connections of
-    /// clients that are above a quota.
+    /// Counts the requests that the broker has just completed towards their clients' quotas. Holds the responses or
+    /// mutes the connections of clients that are above a quota.
     fn throttle_responses(&mut self, env: &mut Env<'_>) {
         let mut index = 0;
         while index < env.effects.len() && !self.in_progress.is_empty() {
             let completed = match &env.effects[index] {
                 Effect::Reply { to, response } => Some((*to, response.wire_size())),
-                // The broker closes the connection if a Produce request with `acks=0` fails. Its bytes still count.
+                // The broker closes the connection if a Produce request with `acks=0` fails. The request's bytes still
+                // count towards the quota.
                 Effect::HangUp { connection } => {
                     self.in_progress.keys().find(|to| to.connection == *connection).map(|to| (*to, 0))
                 }
@@ -234,8 +237,8 @@ impl ClientQuotas {
 }
 
 impl Client {
-    /// Remembers a throttle time, and returns whether to report it: if the client has not been throttled for a whole
-    /// window, or if the throttle time has more than doubled since the last report.
+    /// Stores a throttle time, and returns whether to report it as an event. A throttle time is reported if the client
+    /// was not throttled during the last quota window, or if the time has more than doubled since the last report.
     fn should_report(&mut self, throttle_time: Micros, window: QuotaWindow, now: Time) -> bool {
         let window = Micros(window.sample.0.saturating_mul(window.samples.into()));
         let last = self.reported.filter(|(until, _)| now.since(*until) <= window);
@@ -310,7 +313,7 @@ impl Broker {
         }
     }
 
-    /// Applies the client quotas to the responses of this step.
+    /// Applies the client quotas to the responses that the broker has just produced.
     #[inline]
     pub(super) fn throttle_responses(&mut self, env: &mut Env<'_>) {
         if let Some(quotas) = &mut self.data.replicas.client_quotas {

@@ -21,7 +21,7 @@ use crate::time::Timestamp;
 const PRODUCER_ENTRY_BYTES: u64 = 264;
 
 impl Broker {
-    /// Returns the note that reports an `OutOfMemoryError` if the producer state of the broker's replicas needs more
+    /// Returns an event that reports an `OutOfMemoryError` if the producer state of the broker's replicas needs more
     /// than `heap` bytes, and otherwise `None`.
     pub fn exceeds_heap(&self, heap: u64) -> Option<BrokerNote> {
         let states = || self.data.replicas.partitions.values().map(|replica| replica.log.producers().known());
@@ -29,8 +29,8 @@ impl Broker {
         if fits(states().map(|producers| producers.len()).sum()) {
             return None;
         }
-        // Kafka does not load the entries that have already expired when the broker starts. The simulated log keeps
-        // them until its next periodic check, so they are not counted here.
+        // Kafka does not load producer entries that have already expired when the broker starts. The simulated log
+        // keeps such entries until its next periodic check, so this count excludes them.
         let expiration = self.data.config.transactions.producer_expiration.millis() as i64;
         let silent_since = Timestamp(self.started_at.0.saturating_sub(expiration));
         let all = states().flat_map(|producers| producers.values());

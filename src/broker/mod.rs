@@ -237,7 +237,8 @@ impl Broker {
         }
     }
 
-    /// Makes the broker report the timer tasks of its delayed Produce requests as notes. Its behaviour does not change.
+    /// Makes the broker report events about the timer tasks of delayed Produce requests, without changing its
+    /// behaviour.
     pub fn report_timer_tasks(&mut self) {
         self.data.replicas.produces.reports_timer_tasks = true;
     }

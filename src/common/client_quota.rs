@@ -8,7 +8,7 @@ use std::sync::Arc;
 /// The prefix of a client's name among the entities that have dynamic configs, as in `clients/<default>`.
 pub(crate) const CLIENTS: &str = "clients/";
 
-/// The microseconds per second that one percent of a thread's time is.
+/// One percent of a thread's time, in microseconds per second.
 const ONE_PERCENT: u64 = 10_000;
 
 /// A kind of client quota.

@@ -1,7 +1,7 @@
 //! The settings of a broker's socket server and thread pools.
 //!
-//! A [`Broker`](crate::broker::Broker) handles each request at once and does not read these settings. They are for the
-//! code that runs the broker and models its threads.
+//! A [`Broker`](crate::broker::Broker) handles each request at once and does not read these settings. The settings are
+//! for the code that runs the broker and models its threads.
 
 use super::ConfigError;
 use super::values::{Values, parse_number, settings};

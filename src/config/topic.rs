@@ -160,7 +160,8 @@ impl TopicConfig {
     }
 
     /// Returns the configuration of a topic: these broker defaults, overridden by the topic's validated `settings`.
-    /// `rule` decides whether the broker's limit for record timestamps overrides the topic's own.
+    /// `rule` selects the release-dependent behaviour: whether the broker's limit for record timestamps overrides the
+    /// topic's own.
     pub(crate) fn for_topic(
         &self,
         era: &Era,

@@ -83,7 +83,7 @@ notes! {
             partition: TopicPartition,
         },
         /// A Produce request entered the purgatory, and its timeout was added to a timing wheel. The `TimerTask` events
-        /// are reported only in a scenario that lists one of them under `sees`.
+        /// are reported only if the scenario lists one of them among its expected events (`sees`).
         TimerTaskAdded {
             /// The id of the timer task. The broker reuses it after the task has ended.
             task: u32,
@@ -188,11 +188,11 @@ notes! {
         },
         /// The broker needs time to flush and close its logs at shutdown.
         LogsClosed {
-            /// The time that this takes.
+            /// The time that flushing and closing the logs takes.
             took: Micros,
         },
-        /// A Produce request has reached the next stage on its way through the broker's threads. Reported only to a
-        /// scenario that lists this event under `sees`.
+        /// A Produce request has reached the next stage of its processing by the broker's threads. This event is
+        /// reported only if the scenario lists it among its expected events (`sees`).
         RequestStage {
             /// The node that sent the request.
             client: NodeId,
@@ -203,7 +203,7 @@ notes! {
         },
         /// The broker has sent the response to a Produce request. Reported together with `RequestStage`.
         RequestCompleted {
-            /// `TotalTimeMs`.
+            /// The request's total time on the broker (`TotalTimeMs`).
             total: Micros,
             /// The request queue time, local time, remote time, response queue time and response send time.
             parts: Vec<Micros>,
@@ -227,7 +227,7 @@ notes! {
     }
 }
 
-/// The place of a request on its way through a broker's threads.
+/// The stage that a request has reached in its processing by a broker's threads.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum RequestStage {

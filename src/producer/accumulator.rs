@@ -43,7 +43,7 @@ pub struct Accumulator {
     filled: Vec<TopicPartition>,
     /// The approximate memory use of the queued batches, in bytes.
     pub held: u64,
-    /// How much of `buffer.memory` the queued batches use, apart from what open batches have above `batch.size`.
+    /// How much of `buffer.memory` the queued batches use, excluding the bytes of open batches beyond `batch.size`.
     allocated: u64,
     /// The id of the `send()` call that most recently appended records, and the partition that it appended them to.
     newest: Option<(SendId, TopicPartition)>,
@@ -59,7 +59,7 @@ fn held_by(batch: &ProducerBatch) -> u64 {
     BATCH + batch.records.size()
 }
 
-/// Returns how much of `buffer.memory` a batch uses. An open batch counts as `batch.size`.
+/// Returns how much of `buffer.memory` a batch uses: at least `batch.size`. An open batch counts as `batch.size`.
 fn allocated_for(batch: &ProducerBatch, shape: Shape) -> u64 {
     batch.records.size().max(shape.batch_size)
 }
@@ -148,8 +148,8 @@ impl Accumulator {
         self.forget_empty();
     }
 
-    /// Returns how much of `buffer.memory` the queued batches use. The time that this takes does not depend on the
-    /// length of the queues, because only the last batch of a queue is open.
+    /// Returns how much of `buffer.memory` the queued batches use. The cost of this call does not depend on the length
+    /// of the queues, because only the last batch of a queue is open.
     pub(super) fn buffer_memory(&self) -> u64 {
         let open = self.filled().filter_map(|(_, queue)| queue.batches.back()?.open.as_deref());
         self.allocated + open.map(|open| open.size().saturating_sub(self.shape.batch_size)).sum::<u64>()

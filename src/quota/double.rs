@@ -11,7 +11,7 @@ pub(super) struct Double {
 }
 
 impl Double {
-    /// Rounds `value * 2^exponent` to the nearest double, and to the even one of two that are equally near.
+    /// Rounds `value * 2^exponent` to the nearest double. A tie goes to the double with the even mantissa.
     pub fn scaled(value: u128, exponent: i32) -> Double {
         let extra_bits = 128 - value.leading_zeros() as i32 - 53;
         if extra_bits <= 0 {

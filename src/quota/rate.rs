@@ -23,10 +23,10 @@ impl Sample {
     }
 }
 
-/// The shortest window by which a sum is divided.
+/// The minimum length of the time window by which the sum of the samples is divided to get a rate.
 #[derive(Copy, Clone, Debug)]
 enum MinimumWindow {
-    /// The window is extended by whole samples until it has all samples but one (`Rate`).
+    /// The window is extended by whole samples until it spans the configured number of samples minus one (`Rate`).
     AllSamplesButOne,
     /// The window is at least one sample long (`SimpleRate`).
     OneSample,
@@ -49,7 +49,7 @@ impl Rate {
         Rate { window, rule, minimum: MinimumWindow::AllSamplesButOne, samples: Vec::new(), current: 0 }
     }
 
-    /// Creates the rate of a replication throttle (`SimpleRate`), whose window is only as long as its samples are old.
+    /// Creates the rate of a replication throttle (`SimpleRate`), whose window reaches back only to its oldest sample.
     pub(crate) fn simple(window: QuotaWindow, rule: RateSamples) -> Rate {
         Rate { minimum: MinimumWindow::OneSample, ..Rate::new(window, rule) }
     }
@@ -97,7 +97,7 @@ impl Rate {
         Micros::from_millis(i32::try_from(millis + u128::from(rounds_up)).unwrap_or(i32::MAX).into())
     }
 
-    /// Returns the sum of the samples, or zero if it is negative, and the length of the window in milliseconds.
+    /// Returns the sum of the samples (zero if the sum is negative), and the length of the window in milliseconds.
     fn measure(&mut self, now: Time) -> (u128, u128) {
         let window_ms = self.window_ms(now.millis());
         let sum: i128 = self.samples.iter().map(|sample| i128::from(sample.sum)).sum();

@@ -1,4 +1,4 @@
-//! One quota without a broker around it, for comparing throttle times with those of Kafka's own classes.
+//! A single quota that works without a broker, for comparing throttle times with those of Kafka's own classes.
 
 use super::{Charge, Rate, Usage};
 use crate::common::client_quota::Limits;
@@ -6,7 +6,7 @@ use crate::config::QuotaWindow;
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
 
-/// A quota of bytes per second that is measured as a broker measures it. The caller supplies sizes and times.
+/// A quota in bytes per second, with the same rate measurement as on a broker. The caller supplies sizes and times.
 #[derive(Clone, Debug)]
 pub struct QuotaReplay {
     limit: u64,

@@ -1,5 +1,5 @@
-//! Measures what one client id uses of a broker, and computes its throttle time (`ClientQuotaManager`,
-//! `ClientRequestQuotaManager`).
+//! Measures the bytes and thread time that one client id uses on a broker, and computes the client's throttle time
+//! (`ClientQuotaManager`, `ClientRequestQuotaManager`).
 
 use super::Rate;
 use crate::common::client_quota::{ClientQuota, Limits};
@@ -16,14 +16,14 @@ pub(crate) struct Throttle {
     pub quota: ClientQuota,
 }
 
-/// What a request counts towards the quotas of its client.
+/// The usage that a request adds to the quotas of its client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Charge {
     /// A Produce request of this size. With `acks=0`, the request is exempt from the request quota.
     Produce { bytes: u64, has_response: bool },
     /// A Fetch response of this size.
     Fetch { bytes: u64 },
-    /// A request of another API, which counts only towards the request quota.
+    /// A request other than Produce or Fetch, which counts only towards the request quota.
     Other,
 }
 

@@ -1,10 +1,10 @@
 //! Finds the partitions in which a property of retention or compaction had nothing to check, or could not be checked.
 //! The absence of a violation says nothing about such a partition, so the summary of the run lists it.
 //!
-//! Only the partitions of non-internal topics are listed, and only if the topic is compacted or has other retention
-//! limits than Kafka's default.
+//! Only the partitions of non-internal topics are listed, and only if the topic is compacted or its retention limits
+//! differ from Kafka's defaults.
 //!
-//! `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
+//! The property `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
 
 use super::history::CommittedLog;
 use super::log_life::LogLife;
@@ -20,7 +20,7 @@ const DEFAULT_RETENTION: Micros = Micros::from_millis(7 * 24 * 3_600_000);
 
 const NOTHING_COMPACTED: &str = "compaction removed no records";
 
-/// A property that a run did not check in one partition.
+/// A property (a guarantee that the simulator verifies) that a run did not check in one partition.
 pub(crate) struct NotJudged {
     /// The name of the property.
     pub property: &'static str,

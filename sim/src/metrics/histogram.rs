@@ -3,17 +3,18 @@
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// The weight of a new value. Weights are large, so that halving them loses little precision.
+/// The weight of a new value in a histogram. Weights are large, so that halving them as they age loses little
+/// precision.
 const WEIGHT: u64 = 1 << 16;
 
-/// The number of values that a histogram of Yammer's metrics library keeps. Beyond it, old values are displaced.
+/// The number of values that a histogram of Yammer's metrics library keeps. Further values displace old ones.
 const RESERVOIR: u64 = 1028;
 
 /// The age at which a value is half as likely as a new one to be in Yammer's sample: ln 2 / 0.015 seconds.
 const HALF_LIFE: Micros = Micros(46_210_000);
 
-/// The distribution of durations. The mean and the maximum are exact. Percentiles have three significant digits, so
-/// there are at most 900 entries for each power of ten.
+/// A histogram of durations. The mean and the maximum are exact. Percentiles have three significant digits, so the
+/// histogram has at most 900 entries for each power of ten.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Histogram {
     weights: BTreeMap<u64, u64>,
@@ -63,7 +64,7 @@ impl Histogram {
 #[derive(Clone, Default, Debug)]
 pub(super) struct BiasedHistogram {
     pub all: Histogram,
-    /// The number of half-lives from time zero to the latest duration.
+    /// The number of times that old values have lost half their weight, from time zero to the latest measurement.
     period: u64,
 }
 

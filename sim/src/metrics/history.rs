@@ -16,12 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of points of a series.
 const POINTS: u64 = 72;
-/// The interval of a point at the start of a run, and the shortest time between two samples.
+/// The time that each point of a chart covers at the start of a run, and the shortest time between two samples.
 const SHORTEST: Micros = Micros(25_000);
 /// The maximum number of samples in one point.
 const SAMPLES: u64 = 8;
 
-/// The metrics that are charted by default if a scenario describes its machines.
+/// The metrics that are charted by default if a scenario limits the brokers' hardware with a `machines` step.
 const DEFAULT_CHARTS: [&str; 8] = [
     "RequestHandlerAvgIdlePercent",
     "NetworkProcessorAvgIdlePercent",
@@ -33,7 +33,7 @@ const DEFAULT_CHARTS: [&str; 8] = [
     "UnderReplicatedPartitions",
 ];
 
-/// Returns the metrics to chart if the user selects none. A scenario that describes no machine has no such charts.
+/// Returns the metrics to chart if the user selects none. A scenario without a `machines` step has no default charts.
 pub(crate) fn default_charts(has_machines: bool) -> &'static [&'static str] {
     if has_machines { &DEFAULT_CHARTS } else { &[] }
 }
@@ -43,7 +43,8 @@ fn without_attribute(name: &'static str) -> Option<&'static str> {
     name.strip_suffix(".MeanRate").or_else(|| name.strip_suffix(".Mean"))
 }
 
-/// Returns the names that can be charted. Those of described machines are included only if `has_machines` is set.
+/// Returns the names of the metrics that can be charted. Metrics that need a `machines` step in the scenario are
+/// included only if `has_machines` is set.
 pub(crate) fn chart_names(has_machines: bool) -> BTreeSet<&'static str> {
     let mut names = [OF_PRODUCERS, OF_CONSUMERS, &of_brokers(true), &of_controllers()].concat();
     names.extend(of_machines().filter(|_| has_machines));
@@ -71,16 +72,16 @@ enum Reading {
     Cumulative(Quotient),
 }
 
-/// The points of one metric of one process.
+/// The time series of one metric of one process.
 #[derive(Clone, Default, Debug)]
 struct Series {
     points: Vec<Quotient>,
-    /// The start time of the process at the previous cumulative reading, and that reading.
+    /// The previous sample of a cumulative metric, with the start time that the process had at that sample.
     previous: (Time, Quotient),
 }
 
 impl Series {
-    /// Returns what a reading adds to the current point. `started` is the start time of the process.
+    /// Returns what a sample adds to the current point of the time series. `started` is the start time of the process.
     fn increase(&mut self, reading: Reading, started: Time) -> Quotient {
         match reading {
             Reading::Current(Value(value)) => {
@@ -102,9 +103,9 @@ impl Series {
 pub(crate) struct History {
     /// The names of the metrics, in the order of their charts.
     pub names: Vec<&'static str>,
-    /// The time at which the first point begins.
+    /// The time at which the first point of each time series begins.
     pub began: Time,
-    /// The time that each point covers.
+    /// The time that each point of a time series covers.
     pub interval: Micros,
     /// The time of the latest sample.
     pub sampled: Time,
@@ -169,7 +170,7 @@ impl Metrics {
         self.schedule_sample();
     }
 
-    /// Samples the selected metrics if their sample is due. `usage` returns the current usage of a broker.
+    /// Samples the metrics selected for charts, if a sample is due. `usage` returns a broker's current resource usage.
     pub(super) fn sample_history(&mut self, nodes: &Nodes, usage: &dyn Fn(NodeId) -> Option<Usage>) {
         let now = nodes.now;
         let is_due = |history: &mut Box<History>| history.next_sample.is_some_and(|due| due <= now);
@@ -186,7 +187,7 @@ impl Metrics {
                 let Some(reading) = self.reading(nodes, node, name, usage.as_ref()) else { continue };
                 let series = history.series.entry((*name, node)).or_default();
                 let increase = series.increase(reading, self.nodes[index].started);
-                // The first sample belongs to no point, so the first point excludes the cluster's start-up.
+                // The first sample is only a baseline, so the first point of a chart excludes the cluster's start-up.
                 series.points.resize(points, Quotient::default());
                 if let Some(point) = series.points.last_mut() {
                     *point = point.plus(increase);

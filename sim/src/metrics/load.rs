@@ -1,4 +1,5 @@
-//! The metrics of a broker's threads and request path. Only a broker whose machine is described has them.
+//! The metrics of a broker's threads and request path. A broker has these metrics only if the scenario limits its
+//! hardware with a `machines` step, which turns on the simulation of its threads (the thread model).
 //!
 //! - The thread model reports each completed request and log flush ([`Metrics::on_measurement`]).
 //! - The times of the thread pools and the length of the request queue are sampled every 100 ms
@@ -12,7 +13,7 @@ use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 
-/// The interval between two samples of the described machines.
+/// The interval between two samples of the brokers' thread pools and request queues.
 const INTERVAL: Micros = Micros(100_000);
 /// The length of each of the two samples of `NetworkProcessorAvgIdlePercent` (`metrics.sample.window.ms`).
 const WINDOW: Micros = Micros(30_000_000);
@@ -66,7 +67,7 @@ const OF_FLUSHES: [&str; 6] = [
     "LogFlushRateAndTimeMs.Max",
 ];
 
-/// Returns the names of the metrics that only a broker with a described machine has.
+/// Returns the names of the metrics that a broker has only if a `machines` step limits its hardware.
 pub(crate) fn of_machines() -> impl Iterator<Item = &'static str> {
     let of_requests = OF_REQUESTS.into_iter().flatten().flatten();
     IDLE_FRACTIONS.into_iter().chain(OF_QUEUES).chain(OF_FLUSHES).chain(of_requests)
@@ -99,18 +100,18 @@ impl IdleTime {
     }
 }
 
-/// The measurements from which the metrics of one broker process on a described machine are computed.
+/// The measurements from which the thread and request metrics of one broker process are computed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct MachineSensors {
-    /// The latest sample.
+    /// The latest sample of the broker's thread pools and request queue.
     pub usage: Option<Usage>,
     handler_idle: MovingAverage,
-    /// The time at which `handler_idle` was last updated, and the times of the request handlers then.
+    /// The time at which `handler_idle` was last updated, and the idle and total times of the request handlers then.
     tick: Option<(Time, ByActivity)>,
-    /// The time at which the newer sample of `NetworkProcessorAvgIdlePercent` began, and the times of the network
-    /// threads then.
+    /// The time at which the newer sample of `NetworkProcessorAvgIdlePercent` began, and the idle and total times of
+    /// the network threads then.
     newer_window: Option<(Time, ByActivity)>,
-    /// The times of the network threads when the older sample began.
+    /// The idle and total times of the network threads when the older sample of `NetworkProcessorAvgIdlePercent` began.
     older_window: ByActivity,
     /// The histograms by request type and part, in the order of [`REQUESTS`] and [`PARTS`].
     requests: [[BiasedHistogram; 6]; 3],
@@ -163,7 +164,7 @@ impl MachineSensors {
     }
 }
 
-/// The load of one broker from the description of its machine to the end of the run, over all its restarts.
+/// The load of one broker from its first `machines` step to the end of the run, over all its restarts.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Totals {
     pub handlers: IdleTime,
@@ -184,7 +185,8 @@ fn request_type(times: &RequestTimes) -> Option<usize> {
 }
 
 impl Metrics {
-    /// Starts to measure the threads of a broker whose machine is described. Does nothing if metrics are disabled.
+    /// Starts to measure the threads of a broker that a `machines` step applies to. Does nothing if metrics are
+    /// disabled.
     pub(crate) fn add_machine(&mut self, node: NodeId, now: Time) {
         if self.is_on() {
             self.machines.entry(node).or_default();
@@ -217,7 +219,8 @@ impl Metrics {
         }
     }
 
-    /// Samples the described machines if their sample is due. `usage` returns the current usage of a broker.
+    /// Samples the brokers' thread pools and request queues, if a sample is due. `usage` returns a broker's current
+    /// resource usage.
     pub(super) fn sample_machines(&mut self, now: Time, usage: &dyn Fn(NodeId) -> Option<Usage>) {
         if self.next_machine_sample.is_none_or(|due| due > now) {
             return;
@@ -235,8 +238,8 @@ impl Metrics {
         }
     }
 
-    /// Returns the broker whose request handlers were idle for the smallest part of the run, with its totals. Returns
-    /// `None` if no machine has been sampled.
+    /// Returns the broker whose request handlers were idle for the smallest part of the run, with its load over the
+    /// run. Returns `None` if no broker's threads have been sampled.
     pub(crate) fn busiest_broker(&self) -> Option<(NodeId, &Totals)> {
         let sampled = self.machines.iter().filter(|(_, totals)| totals.handlers.total > 0);
         let idle = |IdleTime { idle, total }| u128::from(idle) * 1_000_000_000 / u128::from(total);

@@ -9,7 +9,7 @@ pub(super) const TICK: Micros = Micros(5_000_000);
 const ALPHA: u128 = 79_955_585;
 const BILLION: u128 = 1_000_000_000;
 
-/// An exponentially weighted moving average over one minute, in billionths. It is `None` before its first update.
+/// An exponentially weighted moving average over one minute, in billionths, or `None` before the first update.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct MovingAverage(Option<u128>);
 
@@ -55,8 +55,8 @@ impl Meter {
         self.ticks = self.ticks.max(due);
     }
 
-    /// Returns the JMX attribute `Count`, `MeanRate` or `OneMinuteRate`, multiplied by 1000. As in Kafka, the last is 0
-    /// during the first 5 s.
+    /// Returns the JMX attribute `Count`, `MeanRate` or `OneMinuteRate`, multiplied by 1000. As in Kafka,
+    /// `OneMinuteRate` is 0 during the first 5 s.
     pub fn attribute(mut self, attribute: &str, uptime: Micros) -> u64 {
         match attribute {
             "Count" => self.count * 1000,

@@ -75,7 +75,7 @@ pub const OF_CONSUMERS: &[&str] = &[
     "time-between-poll-avg",
     "time-between-poll-max",
 ];
-/// Names of the metrics that every broker has. A broker whose machine is described has more.
+/// Names of the metrics that every broker has. A broker whose hardware a `machines` step limits has more.
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
@@ -215,7 +215,7 @@ struct Sensors {
     /// The compression ratio of each batch that a producer sent, in thousandths.
     compression: Sampled,
     meters: broker::Meters,
-    /// The measurements of a broker whose machine is described.
+    /// The thread and request measurements of a broker whose hardware a `machines` step limits.
     machine: Option<Box<load::MachineSensors>>,
     group: MemberSensors,
     quorum: quorum::MemberSensors,
@@ -335,12 +335,12 @@ pub struct Metrics {
     /// The totals for all clients over the whole scenario.
     pub story: Story,
     pub(crate) isr_changes: IsrChanges,
-    /// The totals of each broker whose machine is described.
+    /// The load over the whole run of each broker whose hardware a `machines` step limits.
     machines: BTreeMap<NodeId, load::Totals>,
     /// The metrics that are recorded over time, if any.
     history: Option<Box<history::History>>,
     next_machine_sample: Option<Time>,
-    /// The time of the next sample of the machines or of `history`, whichever is earlier.
+    /// The time of the next sample of the brokers' threads or of the charted metrics, whichever is earlier.
     next_sample: Option<Time>,
 }
 
@@ -495,7 +495,7 @@ impl Metrics {
         self.next_sample
     }
 
-    /// Takes the samples that are due. `usage` returns the current usage of a broker whose machine is described.
+    /// Takes the samples that are due. `usage` returns the resource usage of a broker whose threads are simulated.
     pub(crate) fn sample(&mut self, nodes: &Nodes, usage: &dyn Fn(NodeId) -> Option<Usage>) {
         self.sample_machines(nodes.now, usage);
         self.sample_history(nodes, usage);
@@ -507,7 +507,7 @@ impl Metrics {
         self.next_sample = self.next_machine_sample.into_iter().chain(of_history).min();
     }
 
-    /// Returns the names of a node's metrics, including those of a described machine.
+    /// Returns the names of a node's metrics, including the thread and request metrics that a `machines` step adds.
     pub(crate) fn names(&self, nodes: &Nodes, node: NodeId) -> Vec<&'static str> {
         let mut names = names_of(&nodes.slot(node).process);
         if self.machines.contains_key(&node) {
@@ -523,7 +523,7 @@ impl Metrics {
         self.read(nodes, node, name, machine.and_then(|machine| machine.usage.as_ref()))
     }
 
-    /// Returns one metric as [`Metrics::of`] does, given the usage of the node's machine.
+    /// Returns one metric as [`Metrics::of`] does, given the node's current resource usage.
     pub(crate) fn read(
         &self,
         nodes: &Nodes,

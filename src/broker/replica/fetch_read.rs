@@ -72,7 +72,7 @@ pub(in crate::broker) struct ReadState {
     /// Whether an earlier response in the fetch session already contained the partition's current high watermark and
     /// log start offset. If so, this response can omit the partition.
     was_sent: bool,
-    /// What the leader's replication throttle does to the readable records. `Throttling::None` if there are none.
+    /// Whether the leader's replication throttle holds back the readable records. `Throttling::None` if there are none.
     pub(super) throttling: Throttling,
 }
 
@@ -82,7 +82,7 @@ impl CheckedPartition {
         self.state.is_ok_and(|state| state.was_sent)
     }
 
-    /// Returns the partition as a fetch in the purgatory sees it: without the bytes that do not end its wait.
+    /// Returns the partition's state for a fetch in the purgatory, without throttled bytes that must not end the wait.
     pub(super) fn for_waiting_fetch(mut self) -> CheckedPartition {
         if let Ok(state) = &mut self.state
             && state.throttling == Throttling::FullWait

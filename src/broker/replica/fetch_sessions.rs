@@ -128,7 +128,7 @@ pub(in crate::broker) enum FetchContext {
 }
 
 impl FetchContext {
-    /// Returns the empty response to a fetch that a client quota throttles. It neither creates nor changes a session.
+    /// Returns the empty response to a fetch that a client quota throttles. No fetch session is created or changed.
     pub(super) fn throttled_response(self) -> FetchResponse {
         let session = match self {
             FetchContext::Incremental(metadata) => metadata.session,

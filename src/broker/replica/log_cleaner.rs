@@ -40,7 +40,7 @@ pub(in crate::broker) struct LogCleaner {
     pub dead_threads: u32,
     /// The time at which the cleaner last looked for a log to clean.
     last_run: Time,
-    /// The highest dirty ratio of any compacted log at that time, in percent.
+    /// The highest dirty ratio of any compacted log when the cleaner last looked for a log to clean, in percent.
     max_dirty_percent: u64,
 }
 
@@ -79,7 +79,8 @@ impl ReplicaManager {
     pub(in crate::broker) fn last_cleaner_run(&self, now: Time) -> Option<Time> {
         let mut last = self.cleaner.last_run.max(self.started);
         if self.cleaner_is_running() && self.cleaner.current.is_none() {
-            // A cleaner without work has no timer. Kafka's cleaner runs after each backoff, so count those runs.
+            // The simulated cleaner sets no timer while it has no work. Kafka's cleaner runs after each backoff, so
+            // count those runs too.
             let backoff = self.config.cleaner.backoff.max(STEP);
             last = last.max(self.started + Micros(now.since(self.started).0 / backoff.0 * backoff.0));
         }

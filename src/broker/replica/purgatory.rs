@@ -56,7 +56,7 @@ pub struct Purgatory<T> {
     completed_since_purge: u32,
     /// The deadline of each request, by id.
     timer: SystemTimer,
-    /// Whether the broker reports the timer tasks of this purgatory as notes.
+    /// Whether the broker reports events about the timer tasks of this purgatory.
     pub(in crate::broker) reports_timer_tasks: bool,
 }
 
@@ -67,7 +67,7 @@ const PURGE_INTERVAL: u32 = 1000;
 /// The watchers of one partition.
 #[derive(Clone, Default, Debug)]
 struct WatchList {
-    /// Each watcher, with the value that its `completed` had when this list was last purged.
+    /// Each watcher of the partition, with the watcher's count of completed requests when this list was last purged.
     entries: Vec<(WatcherId, u32)>,
     /// The number of completed requests that have not been purged from this list, and whose watchers were released.
     released: u32,
@@ -243,7 +243,7 @@ impl<T: Delayed> Purgatory<T> {
         self.free.push(id);
         self.detach(watcher_id, &operation);
         self.completed_since_purge += 1;
-        // Kafka's reaper thread makes this check, up to 200 ms later.
+        // In Kafka, the reaper thread checks whether to purge the watch lists, up to 200 ms later.
         if self.completed_since_purge > PURGE_INTERVAL {
             self.completed_since_purge = 0;
             self.watchers.values_mut().for_each(|list| list.purge(&self.watcher_slots));

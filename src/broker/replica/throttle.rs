@@ -24,14 +24,14 @@ use crate::quota::Rate;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// What a leader's throttle does to one partition of a Fetch request.
+/// How a leader's replication throttle affects one partition of a Fetch request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Throttling {
     /// The partition is read as usual.
     None,
     /// The response has no records of the partition.
     NoRecords,
-    /// The response has the partition's records, but they do not end the wait in the purgatory.
+    /// The response has the partition's records, but those records do not complete a fetch that waits in the purgatory.
     FullWait,
 }
 
@@ -43,8 +43,8 @@ pub(in crate::broker) struct Throttles {
     /// The last time that a throttle held back each follower of a partition, and the limit at that time. The follower
     /// may be this broker.
     held_back: BTreeMap<(TopicPartition, BrokerId), (Time, u64)>,
-    /// The time for which a follower still counts as throttled after it was last held back. It covers the pause
-    /// between two bursts.
+    /// How long a follower still counts as throttled after it was last held back. This time covers the pause between
+    /// two bursts of throttled traffic.
     longest_pause: Micros,
 }
 
@@ -53,7 +53,7 @@ struct Throttle {
     /// The limit in bytes per second.
     limit: Option<u64>,
     rate: Rate,
-    /// The limit, if the last measurement exceeded it.
+    /// The throttle's limit, if the last measured rate exceeded that limit.
     exceeded: Option<u64>,
 }
 
@@ -97,7 +97,7 @@ impl ReplicaManager {
         let rate = Rate::simple(window, self.era.rules.rate_samples);
         let follower = Throttle { limit: None, rate, exceeded: None };
         let mut leader = follower.clone();
-        // Kafka's leader records every response to a follower, even without throttled partitions. Its window is
+        // Kafka's leader records every response to a follower, even without throttled partitions. The rate's window is
         // therefore already full of empty samples, which allows a first burst of a whole window's bytes.
         let has_followers =
             |partition: &Partition| partition.leader().is_some_and(|it| !it.followers.is_empty());
@@ -164,7 +164,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Adds the throttled partitions of a response to a follower to the leader throttle's rate.
+    /// Counts the bytes of the throttled partitions in a response to a follower towards the leader throttle's rate.
     pub(super) fn record_sent(&mut self, response: &FetchResponse, now: Time) {
         let Some(mut throttles) = self.throttles.take() else { return };
         let listed =

@@ -1,5 +1,5 @@
-//! Reports the timer tasks of delayed Produce requests as notes. A broker reports them only if the simulator has asked
-//! for them, because almost every request with `acks=all` has a timer task.
+//! Reports events about the timer tasks of delayed Produce requests. A broker reports these events only if the
+//! simulator has asked for them, because almost every request with `acks=all` has a timer task.
 
 use super::purgatory::{Delayed, OperationId};
 use super::replica_manager::ReplicaManager;

@@ -18,10 +18,10 @@ use crate::time::Time;
 /// The number of buckets in each wheel (`wheelSize`).
 const WHEEL_SIZE: u64 = 20;
 
-/// The index of the list of due tasks: those whose deadline is not after the millisecond of the wheels' clock.
+/// The index of the list of due tasks: those whose deadline is in or before the timer's current millisecond.
 const DUE: u32 = 0;
 
-/// The index that stands for no task and for no list.
+/// The index value that means "no task" or "no list".
 const NONE: u32 = u32::MAX;
 
 /// A timer that keeps its tasks in hierarchical timing wheels. The caller identifies each task by a small number,
@@ -116,7 +116,8 @@ impl SystemTimer {
         let expiration_ms = self.entries[task as usize].deadline.millis();
         let (mut index, mut bucket_expiration_ms) = (DUE, 0);
         if expiration_ms > self.current_ms {
-            // Both times are counted in ticks of the wheel whose first bucket is at `first_bucket`.
+            // The deadline and the current time are counted in ticks of the wheel whose first bucket is at
+            // `first_bucket`.
             let (mut ticks, mut current, mut tick_ms, mut first_bucket) =
                 (expiration_ms, self.current_ms, 1, 1);
             while ticks >= current + WHEEL_SIZE {
@@ -164,7 +165,7 @@ impl SystemTimer {
     }
 
     /// Returns the deadline and the id of the task that expires next. No task expires before its bucket, so the search
-    /// ends at the first bucket that expires after a deadline that it has found.
+    /// ends at the first bucket that expires after the earliest deadline found so far.
     fn find_earliest(&self) -> (Time, u32) {
         let mut earliest = self.tasks_in(DUE).fold((Time::NEVER, NONE), Ord::min);
         for (expiration_ms, index) in self.delay_queue.iter().rev() {

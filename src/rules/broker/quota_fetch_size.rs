@@ -8,7 +8,7 @@ rule! {
     QuotaFetchSize("quota-fetch-size", Answering) {
         /// The size of a fetch response does not depend on the consumer's quota.
         Unlimited("unlimited", "before KAFKA-9677", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// A fetch returns at most the bytes that the quota allows in all samples of the window but one.
+        /// A fetch returns at most the bytes that the quota allows in `quota.window.num` - 1 samples.
         WithinWindow("within-window", "KAFKA-9677", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }

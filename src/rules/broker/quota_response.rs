@@ -1,4 +1,4 @@
-//! A broker slows down a client that is above its quota by the throttle time.
+//! A broker delays a client that is above its quota. The length of the delay is the throttle time.
 //!
 //! Before 2.0 the broker held the response. A client cannot tell that from a slow broker: if the throttle time is
 //! longer than `request.timeout.ms`, it sends the request again, which raises its rate and its throttle time further.

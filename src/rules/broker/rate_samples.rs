@@ -6,7 +6,7 @@
 use crate::era::Release;
 
 rule! {
-    /// When a sample of the rate that a quota or a replication throttle measures expires.
+    /// Selects when a sample expires in the rate measurement of a client quota or a replication throttle.
     RateSamples("rate-samples", Answering) {
         /// A sample expires when its start is older than the whole window, even if it has newer values.
         ExpireByStart("expire-by-start", "before PR 15889", [(Release::FIRST, Release::new(3, 8, 0))]),

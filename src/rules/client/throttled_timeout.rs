@@ -1,5 +1,5 @@
-//! A client may have more requests in flight when it learns that it is throttled. They wait on the muted connection.
-//! Before 3.8 they timed out if the throttle time was longer than `request.timeout.ms`.
+//! A client may have more requests in flight when it learns that it is throttled. These requests wait on the muted
+//! connection. Before 3.8 they timed out if the throttle time was longer than `request.timeout.ms`.
 
 use crate::era::Release;
 

@@ -25,7 +25,7 @@ pub(crate) struct CaseFile {
     cases: Vec<(usize, AnyCase)>,
 }
 
-/// The Kafka classes that the test cases of a file were recorded from.
+/// The subject of a file's test cases: the Kafka classes that the cases were recorded from.
 #[derive(Copy, Clone)]
 enum Subject {
     Log,
@@ -33,7 +33,7 @@ enum Subject {
     Wheel,
 }
 
-/// A recorded test case of any subject.
+/// A test case that was recorded from any of the supported Kafka classes.
 enum AnyCase {
     Log(Case),
     Quota(QuotaCase),
@@ -41,7 +41,7 @@ enum AnyCase {
 }
 
 impl Subject {
-    /// Returns the subject that the first word of a file's name stands for.
+    /// Returns the subject of a file's test cases, from the first word of the file's name.
     fn of(file_stem: &str) -> Subject {
         match file_stem.split('-').next() {
             Some("quota") => Subject::Quota,
@@ -58,7 +58,7 @@ impl Subject {
         }
     }
 
-    /// Returns the name of the subject in messages: for one test case, and for all test cases of a file.
+    /// Returns what messages call the test cases of this subject: one name for a single case, and one for a whole file.
     fn names(self) -> (&'static str, &'static str) {
         match self {
             Subject::Log => ("retention or compaction", "retention and compaction"),

@@ -27,7 +27,7 @@ pub(super) struct QuotaCase {
     steps: Vec<(u32, u32, u64)>,
 }
 
-/// What the bytes of a test case are.
+/// The kind of traffic that a test case counts towards its quota.
 #[derive(Copy, Clone, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Kind {

@@ -1,4 +1,4 @@
-//! Messages about client quotas, and about their settings, that have no effect in a scenario.
+//! Reports client quotas and quota settings that have no effect in a scenario.
 
 use super::validate::ValidScenario;
 use crate::scenario::names::ClientKind;
@@ -7,7 +7,7 @@ use crate::scenario::verbs::AddedStep;
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {
-    /// Returns a warning if the scenario sets `request_percentage`, but its requests take no thread time.
+    /// Returns a warning if the scenario sets `request_percentage`, but does not simulate the thread time of requests.
     pub(super) fn unmeasured_request_quota(&self) -> Option<String> {
         let mut has_machines = false;
         each_step(&mut self.scenario().steps.clone(), &mut |step| has_machines |= step.verb() == "machines");
@@ -42,7 +42,7 @@ impl ValidScenario {
         given.iter().map(|name| format!("{name} has no effect: the scenario sets no client quota")).collect()
     }
 
-    /// Returns whether a step sets one of these quotas.
+    /// Returns whether any step of the scenario sets one of the given client quotas.
     fn sets_quota(&self, quotas: &[ClientQuota]) -> bool {
         let mut is_set = false;
         each_step(&mut self.scenario().steps.clone(), &mut |step| {

@@ -173,8 +173,8 @@ fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
 ///
 /// Returns all of `kinds` if Trial simulates the setting for none of them.
 fn affected_kinds(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
-    // Clients also have `connections.max.idle.ms`. Without a target, that setting is for the clients and not for the
-    // brokers' threads.
+    // Both clients and brokers have `connections.max.idle.ms`. If the user does not say which is meant, the setting
+    // applies only to the clients.
     let is_of_threads =
         |kind| kind == ConfigKind::Broker && config::ThreadConfig::SETTINGS.contains(&setting);
     let effective =

@@ -122,7 +122,7 @@ pub struct Names {
     pub(in crate::scenario) has_quorum: bool,
     /// The name of each broker, with the paths of its log directories.
     pub(in crate::scenario) log_dirs: Vec<(String, Vec<std::sync::Arc<str>>)>,
-    /// The names of the brokers whose machine a `machines` step may describe.
+    /// The names of the brokers whose hardware a `machines` step may limit.
     pub(in crate::scenario) with_machine: BTreeSet<String>,
     /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,

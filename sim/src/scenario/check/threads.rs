@@ -1,5 +1,5 @@
-//! Checks the settings of a broker's threads and connections, which take effect only if a `machines` step describes the
-//! broker's machine.
+//! Checks the settings of a broker's threads and connections, which take effect only if the scenario limits the
+//! broker's hardware with a `machines` step.
 
 use super::settings::all_of_broker;
 use crate::limits::BROKER_THREADS;
@@ -31,7 +31,7 @@ pub(in crate::scenario) fn check_value(name: &str, value: &str) -> Result<(), Pr
     }
 }
 
-/// Returns the thread settings that the scenario gives only to brokers without a described machine.
+/// Returns the thread settings that the scenario gives only to brokers that no `machines` step applies to.
 pub(super) fn without_machine(scenario: &Scenario, names: &Names) -> BTreeSet<String> {
     let (mut unused, mut used) = (BTreeSet::new(), BTreeSet::new());
     for broker in &names.brokers {

@@ -17,7 +17,7 @@ use kafka::ids::BrokerId;
 const WINDOW_SETTINGS: [&str; 2] = ["replication.quota.window.num", "replication.quota.window.size.seconds"];
 
 impl ValidScenario {
-    /// Returns a message for each throttle setting that has no effect in the releases `eras`.
+    /// Returns a message for each throttle setting that has no effect in the given Kafka releases (`eras`).
     pub(super) fn unused_throttles(&self, eras: &[Era]) -> Vec<String> {
         let mut steps = Vec::new();
         collect(&self.scenario().steps, &Path::default(), &mut steps);
@@ -43,7 +43,7 @@ impl ValidScenario {
             }
             let lists = self.replica_lists(&steps, replicas);
             let is_listed = |role: &Option<&Role>| {
-                // A role such as `leader of orders-0`, and the cluster-wide default, can refer to any broker.
+                // A reference such as `leader of orders-0` can mean any broker, and so can the cluster-wide default.
                 let name = role.map(Role::to_string);
                 let named = self.names.brokers.iter().find(|broker| Some(&broker.name) == name.as_ref());
                 lists.iter().any(|list| named.is_none_or(|broker| list.includes_broker(BrokerId(broker.id))))
@@ -73,7 +73,7 @@ impl ValidScenario {
         given.any(|(given, _)| given == name)
     }
 
-    /// Returns whether all brokers ignore a cluster-wide throttle rate when the scenario runs in `era`.
+    /// Returns whether all brokers ignore a cluster-wide throttle rate in the given Kafka release (`era`).
     fn ignores_default_rate(&self, era: &Era) -> bool {
         let mut eras = self.names.brokers.iter().map(|broker| of_node(self.scenario(), era, &broker.name));
         eras.all(|era| !era.rules.default_throttle.applies())

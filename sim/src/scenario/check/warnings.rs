@@ -14,7 +14,7 @@ impl ValidScenario {
     /// - The file uses an older format.
     /// - A scenario step cannot have an effect.
     /// - The file overrides a release-specific Kafka behaviour, but the override cannot have an effect.
-    /// - The file sets a quota for request time, but requests take no thread time.
+    /// - The file sets a `request_percentage` quota, but does not simulate the thread time of requests.
     pub fn warnings(&self) -> Vec<String> {
         migration_note(&self.parsed)
             .into_iter()

@@ -108,7 +108,7 @@ fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
 const CLIENT_FRACTIONS: [&str; 2] = ["compression-rate-avg", "poll-idle-ratio-avg"];
 
 impl MetricIs {
-    /// Checks that the node has the metric, and that the condition, which is called `word`, has a bound.
+    /// Checks that the node has the metric, and that the condition has a bound. `word` is the condition's keyword.
     fn check(&self, word: &str, names: &Names, path: &Path) -> Result<(), Found> {
         role(names, &self.at, NodeKinds::Processes, &path.key("at"))?;
         let client = names.clients.iter().find(|client| self.at == Role::Node(client.name.clone()));
@@ -120,7 +120,7 @@ impl MetricIs {
         if !known.contains(&self.name.as_str()) {
             let problem =
                 Problem::new(format!("{node} has no metric `{metric}`", node = self.at, metric = self.name));
-            // A name without its tag or JMX attribute is the most likely mistake.
+            // The most likely mistake is a metric name without its tag or JMX attribute.
             let prefix = format!("{}.", self.name);
             let longer: Vec<&str> = known.iter().copied().filter(|name| name.starts_with(&prefix)).collect();
             let problem = match longer.is_empty() {
@@ -140,7 +140,7 @@ impl MetricIs {
         Ok(())
     }
 
-    /// Returns whether the metric is within the bounds. `unit` is the value of a bound of 1, multiplied by 1000.
+    /// Returns whether the metric is within the bounds. `unit` converts a bound to thousandths, the metric's scale.
     fn holds(&self, unit: u64, watch: &Watch<'_>) -> bool {
         let Some(measured) = watch.metric(self) else { return false };
         let Value(Some(value)) = measured else {
@@ -162,7 +162,7 @@ impl MetricIs {
     }
 }
 
-/// Returns the error for a metric of the thread model in a scenario that describes no machine.
+/// Returns the error for a thread or request metric in a scenario without the `machines` step that the metric needs.
 pub(crate) fn needs_machines(metric: &str) -> Problem {
     Problem::new(format!("only a broker whose machine is described has the metric `{metric}`")).help(
         "add a `machines` step to the scenario; without it, a broker has unlimited threads and no queues",

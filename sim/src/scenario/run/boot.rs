@@ -110,8 +110,8 @@ impl Runner<'_> {
     }
 }
 
-/// Starts a scenario's cluster in its first release, executes its steps, and returns the cluster. Nothing is checked,
-/// recorded or hashed.
+/// Starts a scenario's cluster on its first Kafka release, executes the scenario's steps, and returns the cluster. The
+/// run is not checked, recorded or hashed.
 ///
 /// # Errors
 /// If the cluster does not start, or if a step fails.

@@ -210,8 +210,8 @@ pub fn belongs_in_records(given: &str, known: &[&str]) -> bool {
 pub const MACHINES_STEP: &str = "describe the brokers' machines in a step at the start of `steps`: \
     {\"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}}";
 
-/// Returns whether the unknown key `given` describes machines, but is in `cluster` or at the top level of the file. The
-/// place is recognised from `known`, its valid keys.
+/// Returns whether the unknown key `given` belongs in a `machines` step, but is in `cluster` or at the top level of the
+/// file. The place is recognised from `known`, the keys that are valid there.
 pub fn belongs_in_machines(given: &str, known: &[&str]) -> bool {
     ["machines", "machine", "cores", "page_cache", "heap", "costs"].contains(&given)
         && ["brokers", "verdicts"].iter().any(|key| known.contains(key))

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 
-// The valid values. The upper limits keep the model's 64-bit counts of nanoseconds and bytes from overflowing.
+// The valid ranges of a `machines` step. The upper limits keep 64-bit counts of nanoseconds and bytes from overflowing.
 const CORES: RangeInclusive<u32> = 1..=1_024;
 const BANDWIDTH: RangeInclusive<Bandwidth> = Bandwidth(1_000)..=Bandwidth(100_000_000_000);
 const SEEK: RangeInclusive<Span> = Span(Micros(1))..=Span(Micros(10_000_000));
@@ -26,12 +26,12 @@ const PER_OPERATION: RangeInclusive<CpuTime> = CpuTime(1)..=CpuTime(10_000_000_0
 const PER_PARTITION: RangeInclusive<CpuTime> = CpuTime(0)..=CpuTime(10_000_000_000);
 const PER_UNIT_OF_DATA: RangeInclusive<CpuTime> = CpuTime(0)..=CpuTime(10_000_000);
 
-/// The machines of brokers. A key that is omitted keeps its value from an earlier `machines` step, or has its default.
+/// The hardware of brokers. A key that is omitted keeps its value from an earlier `machines` step, or has its default.
 #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 #[non_exhaustive]
 pub struct Machines {
-    /// The brokers whose machines are described. Default: all brokers.
+    /// The brokers that get this hardware. Default: all brokers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub of: Option<Many<Role>>,
     /// The number of CPU cores.
@@ -59,7 +59,8 @@ pub struct Machines {
     pub costs: Box<CpuCosts>,
 }
 
-/// The CPU time that one thread needs for one kind of request. The four parts are added.
+/// The CPU time that one thread needs for one kind of request: the sum of the times per request, partition, 1,000 bytes
+/// and record.
 #[derive(Copy, Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 #[non_exhaustive]
@@ -78,7 +79,7 @@ pub struct RequestCost {
     pub record: Option<CpuTime>,
 }
 
-/// One cost that a `machines` step may set: its key, the value in the step, and the valid values.
+/// One CPU cost that a `machines` step may set: its key, the value in the step, and the valid values.
 type CostKey = (&'static str, Option<CpuTime>, RangeInclusive<CpuTime>);
 
 impl RequestCost {
@@ -138,28 +139,28 @@ macro_rules! cpu_costs {
 }
 
 cpu_costs! {
-    /// A network thread reads a Produce request and writes its response.
+    /// The CPU time for a network thread to read a Produce request and write its response.
     produce_network,
-    /// A request handler thread validates and appends the records of a Produce request.
+    /// The CPU time for a request handler thread to validate and append the records of a Produce request.
     produce_handler,
-    /// A network thread reads a Fetch request and writes its response.
+    /// The CPU time for a network thread to read a Fetch request and write its response.
     fetch_network,
-    /// A request handler thread finds the records for a Fetch request.
+    /// The CPU time for a request handler thread to find the records for a Fetch request.
     fetch_handler,
-    /// A network thread reads any other request and writes its response.
+    /// The CPU time for a network thread to read a request other than Produce or Fetch and write its response.
     other_network,
-    /// A request handler thread handles any other request.
+    /// The CPU time for a request handler thread to handle a request other than Produce or Fetch.
     other_handler,
-    /// A replica fetcher thread reads a Fetch response and appends its records.
+    /// The CPU time for a replica fetcher thread to read a Fetch response and append its records.
     replica_fetcher,
     ..
-    /// A network thread sets up a new connection. A TLS handshake makes this much larger.
+    /// The CPU time for a network thread to set up a new connection. A TLS handshake makes this time much longer.
     connection in PER_OPERATION,
-    /// The broker applies a new leader, ISR or replica assignment to one partition.
+    /// The CPU time to apply a new leader, ISR or replica assignment to one partition.
     partition_change in PER_OPERATION,
-    /// The broker loads one log segment at start-up, or closes one log at shutdown.
+    /// The CPU time to load one log segment at start-up, or to close one log at shutdown.
     segment in PER_OPERATION,
-    /// The broker recovers 1,000 bytes of a log after an unclean shutdown.
+    /// The CPU time to recover 1,000 bytes of a log after an unclean shutdown.
     recovery_kilobyte in PER_UNIT_OF_DATA,
 }
 
@@ -182,7 +183,7 @@ fn within<T: PartialOrd + Display>(
 }
 
 impl Machines {
-    /// Returns the machine `old` with the keys of this step applied. Without `old`, the other keys have their defaults.
+    /// Returns the hardware `old` with this step's values applied. Without `old`, omitted keys have their defaults.
     fn over(&self, old: Option<&MachineSpec>) -> MachineSpec {
         let old = old.cloned().unwrap_or_default();
         MachineSpec {
@@ -196,7 +197,7 @@ impl Machines {
         }
     }
 
-    /// Returns this step with the default machine's capacities in place of those that it omits.
+    /// Returns this `machines` step with the default hardware capacities in place of those that the step omits.
     fn with_defaults(&self) -> Machines {
         let spec = self.over(None);
         Machines {
@@ -209,7 +210,7 @@ impl Machines {
         }
     }
 
-    /// Lists the values that the step has, for its line in the story.
+    /// Lists the values that the step sets, for the step's line in the printed account of the run.
     fn in_words(&self) -> String {
         let mut words = Vec::new();
         words.extend(self.cores.map(|cores| format!("{cores} core{}", if cores == 1 { "" } else { "s" })));
@@ -227,7 +228,7 @@ impl Machines {
         words.join(", ")
     }
 
-    /// Returns the nodes of the brokers that the step describes, and their names for the story.
+    /// Returns the nodes of the brokers that the step applies to, and their names for the printed account of the run.
     fn brokers(&self, run: &Runner<'_>, path: &Path) -> Result<(Vec<NodeId>, String), Stop> {
         let Some(Many(roles)) = &self.of else {
             let all = run.world.nodes.broker_nodes().map(|(_, node)| node);
@@ -253,7 +254,7 @@ impl Machines {
 
 impl Verb<Machines> for verb::Machines {
     fn names(machines: &Machines, names: &mut Names, _: &Path) -> Result<(), Found> {
-        // A role such as `leader of orders-0` is resolved only during the run, so it may stand for any broker.
+        // A reference such as `leader of orders-0` is resolved only during the run, so it may mean any broker.
         let may_describe = |broker: &&String| {
             let may_be = |role: &Role| !matches!(role, Role::Node(name) if name != *broker);
             machines.of.as_ref().is_none_or(|Many(roles)| roles.iter().any(may_be))

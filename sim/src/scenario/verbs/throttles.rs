@@ -80,7 +80,7 @@ fn changes(current: &Settings, wanted: [(&str, Option<String>); 2]) -> Option<Ch
     (!changes.is_empty()).then_some(changes)
 }
 
-/// Returns the command that sets a topic's lists of throttled replicas, unless it already has these lists.
+/// Returns the command that sets a topic's lists of throttled replicas, unless the topic already has these lists.
 fn set_replicas(
     run: &Runner<'_>,
     topic: Topic,

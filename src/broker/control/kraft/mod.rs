@@ -179,7 +179,7 @@ impl KRaftControl {
         self.lifecycle.phase == Phase::ShuttingDown
     }
 
-    /// Gives the broker more time to register, unless it has registered already.
+    /// Gives the broker more time to register with the KRaft controller, unless the broker has registered already.
     pub(in crate::broker) fn postpone_registration_timeout(&mut self, time: Micros) {
         if self.lifecycle.must_register_by != Time::NEVER {
             self.lifecycle.must_register_by += time;

@@ -37,7 +37,7 @@ pub struct TopicConfigs {
     wanted: BTreeSet<Topic>,
     /// The entities other than topics whose configs must still be read, such as `clients/<default>`.
     wanted_entities: BTreeSet<Arc<str>>,
-    /// The configs of such entities that were read, and that the broker has not applied yet.
+    /// The configs of entities other than topics that the broker has read but not applied yet.
     pub(super) read_entities: Vec<(Arc<str>, EntityConfig)>,
     /// The dynamic broker settings that the broker has applied, by entity, such as `brokers/1`.
     pub(super) brokers: BTreeMap<Arc<str>, EntityConfig>,

@@ -17,7 +17,8 @@ pub(super) enum Visibility {
     IfDifferent,
     /// The table that compares settings shows the column only if the column's value is not zero in some run.
     IfNonZero,
-    /// The table shows the column as for `Always` if the scenario describes its machines, and otherwise omits it.
+    /// The table shows the column as for `Always` if the scenario has a `machines` step, and otherwise omits the
+    /// column.
     WithMachines,
 }
 

@@ -9,7 +9,7 @@
 //! wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks all writes
 //! would look safe, because it loses no records. Other statistics get a column only if they differ between rows.
 //! Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has them.
-//! If the scenario describes its machines, the table also shows the load of the busiest broker, and the ISR changes.
+//! If a `machines` step limits the brokers' hardware, the table also shows the busiest broker's load and ISR changes.
 //!
 //! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
 //! ([`Spread`]). Rates are averaged over the simulated time from the end of cluster startup to the end of the run. A
@@ -103,7 +103,7 @@ struct Measured {
     figures: Figures,
     /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
     noticed: (u64, u64),
-    /// The name and the load of the broker whose request handlers were least idle, if any machine was described.
+    /// The name and load of the broker whose request handlers were least idle, if the scenario has a `machines` step.
     busiest: Option<(String, Totals)>,
     isr_changes: IsrChanges,
     missed: Vec<Unmet>,
@@ -126,7 +126,7 @@ impl Measured {
         }
     }
 
-    /// Returns the load of the busiest broker, or `None` if no machine was described.
+    /// Returns the load of the busiest broker, or `None` if no `machines` step limited a broker's hardware.
     fn load(&self) -> Option<&Totals> {
         self.busiest.as_ref().map(|(_, totals)| totals)
     }
