@@ -7,6 +7,7 @@ use super::{Outcome, jobs};
 use crate::limits;
 use crate::load::MachineSpec;
 use crate::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
+use crate::scenario::cluster::ControllerKind;
 use crate::scenario::eras;
 use crate::scenario::given::Given;
 use crate::scenario::problem::{Problem, near};
@@ -95,6 +96,9 @@ pub struct Perf {
     /// The Kafka release of brokers and clients. [default: the newest]
     #[arg(long, help_heading = CLUSTER)]
     era: Option<String>,
+    /// The control plane: `zookeeper` or `kraft`. [default: ZooKeeper if the release has it]
+    #[arg(long, value_name = "KIND", help_heading = CLUSTER)]
+    controller: Option<String>,
     /// The number of brokers. [default: the highest replication factor]
     #[arg(long, value_name = "N", help_heading = CLUSTER)]
     brokers: Option<String>,
@@ -148,7 +152,7 @@ type Setter = fn(&mut Test, &str) -> Result<(), String>;
 
 /// The options that `--sweep` can vary: the name of each, its value on the command line, and its parser.
 #[allow(clippy::type_complexity, reason = "the table is used only in this file")]
-const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 16] = [
+const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 17] = [
     (
         "num-records",
         |perf| Some(&perf.num_records),
@@ -172,6 +176,18 @@ const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 16] = [
         "era",
         |perf| perf.era.as_ref(),
         |test, text| eras::read(text).map(|era| test.era = era).map_err(|problem| problem.what),
+    ),
+    (
+        "controller",
+        |perf| perf.controller.as_ref(),
+        |test, text| {
+            test.controller = Some(match text {
+                "zookeeper" => ControllerKind::ZooKeeper,
+                "kraft" => ControllerKind::KRaft,
+                _ => return Err("expected `zookeeper` or `kraft`".to_owned()),
+            });
+            Ok(())
+        },
     ),
     (
         "brokers",
@@ -335,6 +351,7 @@ impl Perf {
             throughput: None,
             producers: 1,
             era: Era::of(eras::can_run().next_back().expect("Trial can run a release")),
+            controller: None,
             brokers: 0,
             partitions: 1,
             replication_factor: 0,
@@ -380,7 +397,12 @@ impl Perf {
 
     /// Returns a sentence for each option or setting that has no effect.
     fn warnings(&self, tests: &[ValidTest]) -> BTreeSet<String> {
+        let has_quota = |name: &str| self.quota.iter().any(|(given, _)| given == name);
         let ignored = [
+            (
+                !self.consumer && has_quota("consumer_byte_rate"),
+                "`consumer_byte_rate` has no effect without `--consumer`",
+            ),
             (self.topic.is_some(), "`--topic` has no effect: the test creates its own topic"),
             (self.bootstrap_server.is_some(), "`--bootstrap-server` has no effect: the cluster is simulated"),
             (

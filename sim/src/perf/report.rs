@@ -67,9 +67,10 @@ fn date(time: Timestamp) -> String {
 fn heading(test: &Test) -> String {
     let machine = &test.machine;
     format!(
-        "Kafka {}: {}, {}, {}, {}. Each broker has {}, a disk of {}, a network of {} and a page cache of {}. The \
+        "Kafka {} with {}: {}, {}, {}, {}. Each broker has {}, a disk of {}, a network of {} and a page cache of {}. The \
          network latency is {}.",
         test.era.release,
+        if test.has_quorum() { "KRaft" } else { "ZooKeeper" },
         counted(test.brokers, "broker"),
         counted(test.partitions, "partition"),
         counted(test.replication_factor, "replica"),
@@ -285,9 +286,11 @@ impl Report {
 }
 
 /// Returns each time of a broker's restarts, with its column heading and its JSON key.
-fn restart_times(restarts: &Restarts) -> [(&'static str, &'static str, Option<Micros>); 4] {
+fn restart_times(restarts: &Restarts) -> [(&'static str, &'static str, Option<Micros>); 5] {
+    let after_detection = restarts.failover.zip(restarts.detection).map(|(all, part)| Micros(all.0 - part.0));
     [
         ("failover after kill -9", "failover_ms", restarts.failover),
+        ("of which elections", "elections_ms", after_detection),
         ("start after kill -9", "unclean_start_ms", restarts.unclean_start),
         ("controlled shutdown", "controlled_shutdown_ms", restarts.shutdown),
         ("start after shutdown", "clean_start_ms", restarts.clean_start),
@@ -347,9 +350,8 @@ pub fn sweep_text(name: &str, rows: &[Row<'_>]) -> String {
     if !restarts.is_empty() {
         text += &format!("{}\n", table(&restarts, &[]));
         text += &paragraph(
-            "These times are for the broker that leads the most partitions. The failover includes the broker's \
-             session timeout. From Kafka 4.0 on, so does the start after a shutdown. No time includes the start of \
-             the JVM.",
+            "These times are for the broker that leads the most partitions. The elections begin when its session \
+             has expired, and so does each start. A start does not include the start of the JVM.",
         );
     }
     if let Some((value, warning)) =

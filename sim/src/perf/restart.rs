@@ -12,10 +12,15 @@ use kafka::time::Micros;
 /// The simulated time after which a measurement is given up.
 const TIMEOUT: Micros = Micros(3_600_000_000);
 
+/// A time that is longer than the default interval between a broker's heartbeats.
+const HEARTBEAT_MARGIN: Micros = Micros(3_000_000);
+
 /// The times of the failure and the restart of the broker that leads the most partitions. A time is `None` if the
 /// awaited state was not reached within an hour.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Restarts {
+    /// From `kill -9` until the broker's session has expired.
+    pub detection: Option<Micros>,
     /// From `kill -9` until other brokers lead all of the broker's partitions. `None` if the topic has one replica.
     pub failover: Option<Micros>,
     /// From the restart after `kill -9` until the broker leads or follows all of its partitions.
@@ -43,8 +48,6 @@ pub(super) fn measure(mut world: World) -> Restarts {
         partitions.iter().copied().filter(|of| look.assigned(*of).contains(&broker)).collect();
     let has_followers = led.iter().all(|of| look.assigned(*of).len() > 1);
     let start = |world: &mut World| {
-        // A broker cannot register while the session of its previous process is valid.
-        time_until(world, |world| !Look(world).is_registered(broker))?;
         world.restart(node);
         time_until_all(world, &hosted, |world, of| {
             role(world, node, of).is_some_and(|role| role != Role::Idle)
@@ -56,13 +59,19 @@ pub(super) fn measure(mut world: World) -> Restarts {
         let leader = Look(world).leader(of).and_then(|leader| world.nodes.broker_node(leader));
         leader.is_some_and(|leader| role(world, leader, of) == Some(Role::Leader))
     };
-    let failover = has_followers.then(|| time_until_all(&mut killed, &led, has_leader)).flatten();
-    let unclean_start = start(&mut killed);
+    let detection = time_until(&mut killed, |world| !Look(world).is_registered(broker));
+    let failover = detection
+        .filter(|_| has_followers)
+        .and_then(|detection| Some(detection + time_until_all(&mut killed, &led, has_leader)?));
+    let unclean_start = detection.and_then(|_| start(&mut killed));
     drop(killed);
     world.command(node, Command::ShutDown);
     let shutdown = time_until(&mut world, |world| world.nodes.slot(node).status == Status::Down);
+    // From Kafka 4.0 on, a broker cannot register until the session of its previous process has expired.
+    let expired = world.now() + detection.unwrap_or_default() + HEARTBEAT_MARGIN;
+    while world.step_unfollowed(expired).is_some() {}
     let clean_start = shutdown.and_then(|_| start(&mut world));
-    Restarts { failover, unclean_start, shutdown, clean_start }
+    Restarts { detection, failover, unclean_start, shutdown, clean_start }
 }
 
 /// Returns the role of a broker's replica, if the broker can serve requests.

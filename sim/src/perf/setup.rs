@@ -3,7 +3,7 @@
 use super::costs::{CpuSpeed, broker_costs};
 use super::network_thread::MEMORY_PER_BATCH;
 use crate::load::MachineSpec;
-use crate::scenario::cluster::ClientSpec;
+use crate::scenario::cluster::{ClientSpec, ControllerKind};
 use crate::scenario::file::Scenario;
 use crate::scenario::given::Given;
 use crate::scenario::parse::parse;
@@ -40,6 +40,8 @@ pub struct Test {
     pub throughput: Option<u64>,
     pub producers: u64,
     pub era: Era,
+    /// The control plane that the user has chosen. By default, a release that has ZooKeeper uses it.
+    pub controller: Option<ControllerKind>,
     pub brokers: u64,
     pub partitions: u64,
     pub replication_factor: u64,
@@ -106,7 +108,16 @@ impl Test {
         Ok(valid)
     }
 
+    /// Returns whether the cluster uses KRaft.
+    pub(super) fn has_quorum(&self) -> bool {
+        self.controller == Some(ControllerKind::KRaft) || !self.era.has_zookeeper()
+    }
+
     fn scenario(&self) -> Result<Scenario, Problem> {
+        if self.controller == Some(ControllerKind::ZooKeeper) && self.has_quorum() {
+            let problem = Problem::new(format!("Kafka {} has no ZooKeeper", self.era.release));
+            return Err(problem.help("add `--era 3.9`, or an earlier release"));
+        }
         let quotas: serde_json::Map<_, _> =
             self.quotas.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
         let set_quota = (!quotas.is_empty()).then(|| json!({ "set_quota": { "settings": quotas } }));
@@ -125,6 +136,7 @@ impl Test {
         });
         let mut scenario = (*parse(Source::of("perf", &file.to_string()))?.scenario).clone();
         let cluster = &mut scenario.cluster;
+        cluster.controller = self.controller.unwrap_or_default();
         // Frequent retention checks let a long test delete old segments, which keeps its memory use bounded.
         let mut defaults = vec![("log.retention.check.interval.ms", "500")];
         let offsets_replicas = self.brokers.min(3).to_string();

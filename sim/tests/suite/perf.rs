@@ -127,9 +127,9 @@ fn records_that_are_rejected_with_acks_0_fail_the_test() {
 
 #[test]
 fn more_partitions_take_longer_to_fail_over_and_to_start() {
-    for era in ["2.8", "3.9"] {
+    for era in ["2.8", "4.0"] {
         let rows = reports(&format!("--num-records 100 --era {era} --sweep partitions=3,300"));
-        for key in ["unclean_start_ms", "controlled_shutdown_ms", "clean_start_ms"] {
+        for key in ["elections_ms", "unclean_start_ms", "clean_start_ms"] {
             assert!(number(&rows[1], key) > number(&rows[0], key), "{era}, {key}: {rows:?}");
         }
         assert!(rows.iter().all(|row| number(row, "failover_ms") > 5000.0), "{era}: {rows:?}");
@@ -144,6 +144,7 @@ fn bad_input_gets_one_error() {
         ("--num-records 9 --sweep partition=1,2", "did you mean `partitions`?"),
         ("--num-records 9 --sweep acks=1,2", "`2` is not a valid value for `acks`"),
         ("--num-records 9 --brokers 2 --replicas 3", "the number of brokers (2), not 3"),
+        ("--num-records 9 --controller zookeeper", "has no ZooKeeper"),
         ("--num-records 9 --disk fast", "`fast` is not a valid value for `disk`"),
         ("--num-records 9 --producer.config missing.properties", "missing.properties cannot be read"),
         ("--num-records 9 --producer-props transactional.id=t", "does not simulate transactions"),
