@@ -1,7 +1,7 @@
 //! `trial perf`: Kafka's producer and consumer performance tests on a simulated cluster.
 //!
 //! 1. [`setup`] validates a test. Its cluster starts like that of a scenario, but without checkers.
-//! 2. [`run`] describes the brokers' machines, which switches on the thread model of [`crate::load`], and runs the test.
+//! 2. [`mod@run`] runs the test. The brokers have the threads and machines of [`crate::load`].
 //! 3. [`producer`] and [`consumer`] are the applications of Kafka's tools. They wrap the simulated Kafka clients, and
 //!    add the CPU time of the client's machine ([`network_thread`], [`cpu`], [`costs`]).
 //! 4. [`bottleneck`] finds what limits the throughput, and [`restart`] measures failover and start-up times.

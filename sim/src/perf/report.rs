@@ -67,8 +67,8 @@ fn date(time: Timestamp) -> String {
 fn heading(test: &Test) -> String {
     let machine = &test.machine;
     format!(
-        "Kafka {} with {}: {}, {}, {}, {}. Each broker has {}, a disk of {}, a network of {} and a page cache of {}. The \
-         network latency is {}.",
+        "Kafka {} with {}: {}, {}, {}, {}. Each broker has {}, a disk of {}, a network of {} and a page cache \
+         of {}. The network latency is {}.",
         test.era.release,
         if test.has_quorum() { "KRaft" } else { "ZooKeeper" },
         counted(test.brokers, "broker"),

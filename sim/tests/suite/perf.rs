@@ -52,7 +52,6 @@ fn the_consumer_test_prints_the_columns_of_kafka() {
 
 #[test]
 fn each_bottleneck_is_named() {
-    let small = "--record-size 100 --producer-props batch.size=500 linger.ms=0";
     for (options, bottleneck) in [
         ("--num-records 1000 --throughput 2000", "--throughput"),
         ("--num-records 5000 --quota producer_byte_rate=200000", "quota"),
@@ -65,7 +64,7 @@ fn each_bottleneck_is_named() {
         ("--num-records 10000 --producers 8 --broker-props num.io.threads=1", "request handlers"),
         ("--num-records 5000 --replicas 3", "replication"),
         ("--num-records 5000 --latency 10ms", "round trips"),
-        (&format!("--num-records 5000 {small}"), "one request at a time"),
+        ("--num-records 5000 --record-size 100 --producer-props batch.size=500", "one request at a time"),
     ] {
         let report = &reports(options)[0];
         assert_eq!(report["bottleneck"]["name"], bottleneck, "{options}: {report}");
@@ -127,7 +126,7 @@ fn records_that_are_rejected_with_acks_0_fail_the_test() {
 
 #[test]
 fn more_partitions_take_longer_to_fail_over_and_to_start() {
-    for era in ["2.8", "4.0"] {
+    for era in ["2.8", "4.4"] {
         let rows = reports(&format!("--num-records 100 --era {era} --sweep partitions=3,300"));
         for key in ["elections_ms", "unclean_start_ms", "clean_start_ms"] {
             assert!(number(&rows[1], key) > number(&rows[0], key), "{era}, {key}: {rows:?}");
