@@ -1,10 +1,10 @@
 //! Defines [`AnyProfile`], which covers every value of `trial explore --profile`. A profile is a preset of faults and
 //! workload for random test runs.
 //!
-//! The older enum [`Profile`] lacks the profile `log`. That enum is part of the released API, so it cannot get new
-//! variants. The public structs `Question` and `Line` hold the options of a run, and cannot get new fields either.
+//! The older enum [`Profile`] lacks the profiles `log` and `load`. That enum is part of the released API, so it cannot
+//! get new variants. The public structs `Question` and `Line` hold the options of a run, and cannot get new fields.
 //!
-//! As a workaround, both structs store the profile `log` in two existing fields:
+//! As a workaround, both structs store such a profile in two existing fields. For `log`:
 //!
 //! - `profile` is `Profile::Everything`, on which `log` is based.
 //! - `rules` has the extra entry `profile=log`.
@@ -12,8 +12,8 @@
 //! `rules` normally lists overrides of Kafka behaviours. No behaviour is named `profile`, so a user cannot supply the
 //! extra entry. Only this file reads or writes it.
 
-use super::log;
 use super::profile::{FaultKind, Profile};
+use super::{load, log};
 use crate::scenario::eras::Override;
 use crate::scenario::problem::{Problem, list, near};
 use std::fmt;
@@ -32,12 +32,14 @@ pub enum AnyProfile {
     /// The profile `log`: topics have compaction and short retention, while followers are unavailable and brokers
     /// crash.
     Log,
+    /// The profile `load`: brokers have small machines and few threads, and are sometimes overloaded during faults.
+    Load,
 }
 
 impl AnyProfile {
     /// Returns every profile (preset for random test runs) of `trial explore`.
     pub fn all() -> impl Iterator<Item = AnyProfile> + Clone {
-        Profile::ALL.into_iter().map(AnyProfile::Basic).chain([AnyProfile::Log])
+        Profile::ALL.into_iter().map(AnyProfile::Basic).chain([AnyProfile::Log, AnyProfile::Load])
     }
 
     /// Returns the profile (preset for random test runs) with this name.
@@ -61,6 +63,7 @@ impl AnyProfile {
         match self {
             AnyProfile::Basic(profile) => profile.name(),
             AnyProfile::Log => "log",
+            AnyProfile::Load => "load",
         }
     }
 
@@ -71,6 +74,9 @@ impl AnyProfile {
             AnyProfile::Log => {
                 "records expire or are compacted; replicas have long outages, brokers crash during compaction"
             }
+            AnyProfile::Load => {
+                "small machines are overloaded; quotas and throttles apply; brokers crash or are cut off"
+            }
         }
     }
 
@@ -79,16 +85,17 @@ impl AnyProfile {
         match self {
             AnyProfile::Basic(profile) => profile.kinds(),
             AnyProfile::Log => log::kinds(),
+            AnyProfile::Load => load::KINDS.to_vec(),
         }
     }
 
     /// Returns the [`Profile`] (preset for random test runs) that this profile is based on. The base determines the
-    /// generated clusters and the KRaft controller faults. Profile `log` is based on profile `everything`. Every other
-    /// profile is its own base.
+    /// generated clusters and the KRaft controller faults. The profiles `log` and `load` are based on the profile
+    /// `everything`. Every other profile is its own base.
     pub fn base(self) -> Profile {
         match self {
             AnyProfile::Basic(profile) => profile,
-            AnyProfile::Log => Profile::Everything,
+            AnyProfile::Log | AnyProfile::Load => Profile::Everything,
         }
     }
 

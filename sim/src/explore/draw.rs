@@ -68,8 +68,12 @@ const DOMAIN: u64 = 0x70 << 56;
 const EXTRAS: u16 = 0x1300;
 
 /// Each part of a generated scenario reads from its own numbered stream of random values. The streams for the retention
-/// and compaction scenarios (`--profile log`) start at this number. All other streams have lower numbers.
+/// and compaction scenarios (`--profile log`) start at this number.
 const LOG: u16 = 0x1400;
+
+/// The streams of random values for overload scenarios (`--profile load`) start at this number. All other streams have
+/// lower numbers.
+const LOAD: u16 = 0x1500;
 
 impl Draws {
     /// Creates the source of random values for a seed.
@@ -93,6 +97,12 @@ impl Draws {
     /// `part` identifies the kind of item, and `ordinal` is the item's number within that kind.
     pub(super) fn of_log(&self, part: u16, ordinal: u32) -> Draw {
         self.stream(LOG + part, ordinal)
+    }
+
+    /// Returns random values for generating one item of an overload scenario (`--profile load`). `part` identifies the
+    /// kind of item, and `ordinal` is the item's number within that kind.
+    pub(super) fn of_load(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(LOAD + part, ordinal)
     }
 
     fn stream(&self, purpose: u16, ordinal: u32) -> Draw {

@@ -350,7 +350,7 @@ impl BaseCluster {
             Some(own) => own.with(drawn, &mut shape, draws, era, profile),
             None => drawn,
         };
-        if profile == AnyProfile::Log {
+        if matches!(profile, AnyProfile::Log | AnyProfile::Load) {
             log::yield_to_given(&mut built, &self.set);
         }
         if profile.base() == Profile::Quorum && !quorum::has_quorum(&built, era) {

@@ -25,6 +25,7 @@ pub mod found;
 pub mod ground;
 mod groups;
 pub mod line;
+mod load;
 mod log;
 mod metadata;
 pub mod parts;

@@ -8,7 +8,8 @@
 //! 4. In KRaft clusters, controller faults and early metadata snapshots (modules `controllers` and `metadata`).
 //! 5. In one scenario of three, optional features such as a topic deletion (module `extras`).
 //! 6. Retention and compaction (module `log`): always with the fault profile `log`, and sometimes with `everything`.
-//! 7. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
+//! 7. Small machines, traffic peaks, quotas and throttles (module `load`), with the fault profile `load`.
+//! 8. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
 //!
 //! Steps are sorted by time and separated by `run_for` steps. A run skips any generated step that is impossible when
 //! its time comes ([`crate::scenario::run::realise`]).
@@ -21,7 +22,7 @@ use super::faults::{About, Faults, PATIENCE};
 use super::ground::BaseCluster;
 use super::profile::{AnyProfile, FaultKind, Profile};
 use super::workload::{Planned, workload};
-use super::{controllers, faults, log, metadata, quorum, settle, transactions};
+use super::{controllers, faults, load, log, metadata, quorum, settle, transactions};
 use crate::scenario::eras::Override;
 use crate::scenario::file::{Phases, Scenario, Ties, Verdict};
 use crate::scenario::step::Step;
@@ -111,12 +112,14 @@ pub(super) fn draw_as(
 ) -> Drawn {
     let draws = Draws::new(seed);
     let (profile, is_log) = (any_profile.base(), any_profile == AnyProfile::Log);
+    let is_load = any_profile == AnyProfile::Load;
     let (mut cluster, mut shape) = ground.build_cluster(&draws, era, any_profile);
     // Some scenarios get an additional transactional producer. Do not add it if the user supplied the cluster or any
     // settings.
     let is_mixed = generation >= Generation::Transactions
         && ground.is_drawn()
         && !is_log
+        && !is_load
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
     let has_controller_faults = has_quorum && generation >= Generation::Controllers;
@@ -124,22 +127,24 @@ pub(super) fn draw_as(
     // scenario file keeps its own settings.
     let is_log_touched =
         has_controller_faults && generation >= Generation::MetadataLog && ground.cluster.is_none();
-    let window = match is_log {
-        true => log::window(&draws, &cluster),
-        false => Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000),
+    let window = match any_profile {
+        AnyProfile::Log => log::window(&draws, &cluster),
+        AnyProfile::Load => load::window(&draws),
+        AnyProfile::Basic(_) => Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000),
     };
     let moments = faults::moments(&draws, window);
     let mut kinds = any_profile.kinds();
     // With the fault profile `log`, do not inject the general fault that changes a topic's configuration. That profile
     // generates its own changes of retention settings.
     kinds.retain(|(kind, _)| !is_log || *kind != FaultKind::SetTopic);
+    kinds.retain(|(kind, _)| !is_load || !load::changes_machine(*kind));
     let kinds = faults::kinds_among(&draws, &kinds);
     let amount = draws.about(Purpose::Kinds, 1);
     let beyond = profile.beyond_the_contract().is_some_and(|of| amount.one_in(1, of));
     let mut budget = Budget::new(&shape, beyond);
     let mut had = BTreeSet::new();
     let mut planned = transactions::workload(&draws, &shape, window);
-    if is_mixed || is_log || shape.transactional.is_empty() {
+    if is_mixed || is_log || is_load || shape.transactional.is_empty() {
         planned.extend(workload(&draws, &shape, window, &moments));
     }
     if profile == Profile::Transactions && generation >= Generation::Transforms && ground.is_drawn() {
@@ -183,6 +188,8 @@ pub(super) fn draw_as(
         Plan { era, profile, cluster, shape, window, moments, planned, ends_at: window, settle: Vec::new() };
     if is_log {
         had.extend(log::add(&draws, &mut plan, &mut budget, ground.is_drawn()));
+    } else if is_load {
+        had.extend(load::add(&draws, &mut plan));
     } else if generation >= Generation::Extras && ground.is_drawn() {
         plan.add_extras(&draws);
         if profile == Profile::Everything && generation >= Generation::Retention {
@@ -203,6 +210,9 @@ pub(super) fn draw_as(
     if has_controller_faults {
         last.splice(0..0, controllers::settle(&cluster, &shape));
         in_force.push(controllers::LIVENESS.to_owned());
+    }
+    if is_load {
+        steps.extend(load::restore_machines());
     }
     steps.extend(last);
     steps.extend(ground.rest(&cluster, era));

@@ -9,7 +9,7 @@ use kafka::era::Era;
 use std::fmt;
 
 /// A fault profile: the kinds of fault that random test runs inject in order to test one area of Kafka. This enum omits
-/// the profile `log`; [`AnyProfile`] includes it.
+/// the profiles `log` and `load`; [`AnyProfile`] includes them.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum Profile {
     /// A fault profile that causes leader and controller elections. Broker sessions expire, processes are killed or
@@ -205,7 +205,7 @@ const OF_CONTROLLERS: &[Row] = &[
 ];
 
 impl Profile {
-    /// All fault profiles except `log`. [`AnyProfile::all`] includes `log` too.
+    /// All fault profiles except `log` and `load`. [`AnyProfile::all`] includes those too.
     pub const ALL: [Profile; 8] = [
         Profile::Elections,
         Profile::Durability,

@@ -5,7 +5,7 @@
 
 use super::draw::{Draw, Draws, Purpose};
 use super::profile::{AnyProfile, Profile};
-use super::{clients, groups, log, quorum, transactions};
+use super::{clients, groups, load, log, quorum, transactions};
 use crate::scenario::cluster::{Brokers, ClientSpec, Cluster, Disks, JournalWord, Network, TopicSpec};
 use crate::scenario::words::{Many, Partition, Setting, Span, Table};
 use kafka::config::{ConfigKind, default_of};
@@ -66,6 +66,12 @@ pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) 
     table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is generated only once");
 }
 
+/// Sets the setting `name` to `value`, replacing any existing value.
+pub(super) fn replace(table: &mut Table<Setting>, name: &str, value: impl ToString) {
+    table.0.retain(|(known, _)| known != name);
+    set(table, name, value);
+}
+
 /// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
 pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     cluster_for(draws, era, profile.into())
@@ -73,8 +79,12 @@ pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
 
 pub(super) fn cluster_for(draws: &Draws, era: &Era, profile: AnyProfile) -> (Cluster, Shape) {
     let (mut cluster, mut shape) = drawn(draws, era, profile.base());
-    if profile == AnyProfile::Log {
-        log::vary_cluster(draws, era, &mut cluster, &mut shape);
+    match profile {
+        AnyProfile::Basic(_) => {}
+        AnyProfile::Log => log::vary_cluster(draws, era, &mut cluster, &mut shape),
+        AnyProfile::Load => load::vary_cluster(draws, era, &mut cluster, &mut shape),
+    }
+    if !matches!(profile, AnyProfile::Basic(_)) {
         wait_longer(&mut cluster);
     }
     quorum::adapt_cluster(&mut cluster, era, profile.base());
@@ -133,8 +143,8 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
 }
 
 /// Makes empty fetches less frequent, by raising `replica.fetch.wait.max.ms` and the consumers' `fetch.max.wait.ms`.
-/// Test runs with the fault profiles `groups`, `clients`, `transactions` and `log` are long, and would otherwise
-/// simulate mostly empty fetches.
+/// Test runs with the fault profiles `groups`, `clients`, `transactions`, `log` and `load` are long, and would
+/// otherwise simulate mostly empty fetches.
 fn wait_longer(cluster: &mut Cluster) {
     set(&mut cluster.settings, "replica.fetch.wait.max.ms", 1_000);
     let consumers = cluster.clients.0.iter_mut().filter(|(name, _)| name.starts_with("consumer-"));

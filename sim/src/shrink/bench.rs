@@ -6,7 +6,7 @@
 //! 2. It fails in the same way as the current scenario.
 //! 3. Its failure has the same cause, as defined below.
 //! 4. For a liveness failure, it ends with no fault active. It also gives the cluster as much time to recover as the
-//!    original scenario did.
+//!    original scenario did, and keeps no quota, throttle or small machine that the original scenario removed.
 //! 5. It fails for every seed in [`Bench::seeds`], so the failure stays as reproducible as before. Near the end of
 //!    shrinking, all those runs must also violate the same properties and lose the same records.
 //!
@@ -22,7 +22,7 @@
 //! To save time, the shrinker keeps simulation snapshots, called forks, between the steps of the current scenario. It
 //! does so both without and with the fix. A candidate resumes from the last snapshot before its first changed step.
 
-use super::{Executor, Progress};
+use super::{Executor, Progress, limits};
 use crate::scenario::file::{Scenario, Verdict};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Fork, Going, Gone, Keep, go};
@@ -75,6 +75,8 @@ pub struct Bench<'a, C> {
     /// How long the cluster runs without faults at the end of the scenario, so that it can recover. Zero unless the
     /// shrinker is reducing a liveness failure.
     rest: Micros,
+    /// The limits on capacity, such as quotas, that are in force at the end of the original scenario.
+    limits: BTreeSet<String>,
     /// Kafka behaviour changes that do not fix the original failure: those made after the failing release and before
     /// the release with the fix. If one of them makes a simplified scenario pass, that scenario fails for a different
     /// reason, and the shrinker rejects it.
@@ -168,6 +170,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             budget: Case::budget(events),
             last_copy: None,
             rest: Micros::ZERO,
+            limits: BTreeSet::new(),
             before,
             most_tries,
             go_on,
@@ -178,6 +181,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         bench.last_copy = bench.failure.last_copy(&gone.result);
         if bench.failure.is_of_liveness() && gone.result.world.is_undisturbed() {
             bench.rest = final_idle_time(&bench.held.plan);
+            bench.limits = limits::in_force(&bench.held.plan, &gone.result.world);
         }
         // A `run_until` step waits for a condition, and may have timed out in the failing run. Before shrinking starts,
         // replace each such step with a `run_for` step, which simply waits for the same duration.
@@ -261,7 +265,9 @@ impl<'a, C: Executor> Bench<'a, C> {
             return None;
         }
         if self.rest > Micros::ZERO
-            && !(final_idle_time(plan) >= self.rest && gone.result.world.is_undisturbed())
+            && !(final_idle_time(plan) >= self.rest
+                && gone.result.world.is_undisturbed()
+                && limits::in_force(plan, &gone.result.world).is_subset(&self.limits))
         {
             return None;
         }

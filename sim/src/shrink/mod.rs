@@ -20,6 +20,7 @@ pub mod bench;
 pub mod cluster;
 pub mod conditions;
 pub mod defaults;
+mod limits;
 pub mod records;
 pub mod reduce;
 pub mod roles;

@@ -4,7 +4,7 @@
 use super::Executor;
 use super::bench::Bench;
 use crate::scenario::file::Scenario;
-use crate::scenario::step::{Messages, RunUntil, Step, SurvivesWord, When};
+use crate::scenario::step::{AddedStep, Machines, Messages, RunUntil, Step, SurvivesWord, When};
 
 /// Removes the steps at the end of a scenario that are not needed for its failure. A binary search finds how many steps
 /// must be kept. Each attempt resumes from a snapshot of the simulation, so the steps before the snapshot are not run
@@ -118,7 +118,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
                 plain.within = None;
                 replaced(index, vec![Step::RunUntil(plain)]);
             }
-            _ => {}
+            _ => plainer_added(step).into_iter().for_each(|plain| replaced(index, vec![plain])),
         }
     }
     candidates.extend(awaited(plan));
@@ -144,6 +144,37 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
         }
     }
     candidates
+}
+
+/// Returns simpler forms of a `machines` step, each with one value fewer, or a throttled reassignment without its
+/// throttle. Returns nothing for any other step.
+fn plainer_added(step: &Step) -> Vec<Step> {
+    match step.added() {
+        Some(AddedStep::Throttle(throttle)) => Vec::from_iter(throttle.reassign.map(Step::Reassign)),
+        Some(AddedStep::Machines(machines)) => {
+            let omissions: [fn(&mut Machines); 12] = [
+                |plain| *plain.costs = Default::default(),
+                |plain| plain.cores = None,
+                |plain| plain.network = None,
+                |plain| plain.disk = None,
+                |plain| plain.seek = None,
+                |plain| plain.page_cache = None,
+                |plain| plain.heap = None,
+                |plain| plain.costs.produce_handler = Default::default(),
+                |plain| plain.costs.fetch_handler = Default::default(),
+                |plain| plain.costs.other_handler = Default::default(),
+                |plain| plain.costs.connection = None,
+                |plain| plain.costs.partition_change = None,
+            ];
+            let without = |omit: fn(&mut Machines)| {
+                let mut plain = machines.clone();
+                omit(&mut plain);
+                (plain != machines).then(|| AddedStep::Machines(plain).into())
+            };
+            omissions.into_iter().filter_map(without).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns copies of a scenario in which one `when` step is replaced with sequential steps.

@@ -33,6 +33,7 @@ mod group_records;
 mod json_files;
 mod kernel;
 mod library;
+mod load_plans;
 mod log_cases;
 mod log_commands;
 mod log_compaction;

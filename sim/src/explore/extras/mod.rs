@@ -16,13 +16,13 @@ mod transactions;
 use super::draw::{Draw, Draws};
 use super::profile::Profile;
 use super::quorum::has_quorum;
-use super::settings::{Shape, broker, millis};
+use super::settings::{Shape, broker, millis, replace};
 use super::settle::any as any_step;
 use super::workload::{Planned, produce};
 use crate::scenario::cluster::{ClientSpec, Cluster};
 use crate::scenario::condition::{Condition, LeaderIs};
 use crate::scenario::step::{Produce, Step, When};
-use crate::scenario::words::{Destination, Partition, Role, Setting, Span, Table};
+use crate::scenario::words::{Destination, Partition, Role, Span};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
@@ -192,10 +192,4 @@ fn has_leader(of: TopicPartition) -> Condition {
 
 fn broker_role(id: i32) -> Role {
     Role::Node(broker(id as u32))
-}
-
-/// Sets the Kafka setting `name` in a table of settings, replacing any existing value.
-fn replace(settings: &mut Table<Setting>, name: &str, value: impl ToString) {
-    settings.0.retain(|(known, _)| known != name);
-    settings.0.push((name.to_owned(), Setting(value.to_string())));
 }

@@ -13,7 +13,9 @@ mod faults;
 mod settings;
 mod workload;
 
-pub(super) use settings::{complete_own_cluster, vary_cluster, yield_to_given};
+pub(super) use settings::{
+    SEGMENT_BYTES, add_applications, complete_own_cluster, vary_cluster, yield_to_given,
+};
 
 use super::budget::Budget;
 use super::draw::{Draw, Draws};

@@ -3,7 +3,7 @@
 use super::{Part, is_internal};
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::profile::has_transactions;
-use crate::explore::settings::{CONSUMER, Shape, set};
+use crate::explore::settings::{CONSUMER, Shape, replace, set};
 use crate::explore::{clients, groups, transactions};
 use crate::scenario::cluster::Cluster;
 use crate::scenario::given::Given;
@@ -16,7 +16,7 @@ use kafka::messages::alter_replica_log_dirs::moves_replicas;
 pub(super) const INITIAL_DELAY: &str = "log.initial.task.delay.ms";
 const CHECK_INTERVAL: &str = "log.retention.check.interval.ms";
 const BACKOFF: &str = "log.cleaner.backoff.ms";
-const SEGMENT_BYTES: &str = "internal.segment.bytes";
+pub(in crate::explore) const SEGMENT_BYTES: &str = "internal.segment.bytes";
 
 /// The `log.dirs` of each broker, in the generated scenarios that give brokers two log directories.
 pub(super) const LOG_DIRS: [&str; 2] = ["/data/a", "/data/b"];
@@ -38,20 +38,25 @@ fn set_default(settings: &mut Table<Setting>, name: &str, value: impl ToString) 
     }
 }
 
-fn replace(settings: &mut Table<Setting>, name: &str, value: impl ToString) {
-    settings.0.retain(|(known, _)| known != name);
-    set(settings, name, value);
+/// Adds a transactional producer to one generated cluster in three, and a consumer group to one in four.
+pub(in crate::explore) fn add_applications(
+    draws: &Draws,
+    era: &Era,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+) {
+    match Part::Plan.draw(draws, 0).up_to(2, 11) {
+        0..4 if has_transactions(era) => transactions::add_one_producer(draws, era, cluster, shape),
+        4..7 => add_group(draws, era, cluster, shape),
+        _ => {}
+    }
 }
 
 /// Adapts a generated cluster to the fault profile `log`, which tests retention and compaction. Some clusters get a
 /// transactional producer or a consumer group, and some get two log directories on each broker.
 pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     let draw = Part::Plan.draw(draws, 0);
-    match draw.up_to(2, 11) {
-        0..4 if has_transactions(era) => transactions::add_one_producer(draws, era, cluster, shape),
-        4..7 => add_group(draws, era, cluster, shape),
-        _ => {}
-    }
+    add_applications(draws, era, cluster, shape);
     for (index, (name, spec)) in cluster.clients.0.iter_mut().enumerate() {
         let (draw, settings) = (Part::Client.draw(draws, index), &mut spec.settings);
         if name.starts_with("consumer-") {

@@ -448,13 +448,15 @@ impl<'a> Runner<'a> {
             (step, _, Some(order)) if in_trigger && step.kind() == Kind::Operator => *order = Order::Ignored,
             _ => {}
         }
+        // An admin command that failed has still sent its requests, so its step does not count as skipped.
+        let has_run = step.kind() == Kind::Operator && matches!(result, Err(Stop::Unmet(_)));
         let why = match result {
             Err(Stop::Bad((_, problem))) => problem.what,
             Err(Stop::Unmet(unmet)) if self.check_budget(&path).is_ok() => unmet.what,
             result => return result,
         };
         self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
-        if let Some(skipped) = &mut self.skipped {
+        if let Some(skipped) = self.skipped.as_mut().filter(|_| !has_run) {
             skipped.insert(path.to_string());
         }
         Ok(())

@@ -1,0 +1,77 @@
+//! Tests the random scenarios of the profile `load`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use trial::explore::trial::Question;
+use trial::scenario::step::{AddedStep, Step};
+
+fn question(era: &str) -> Question {
+    Question::read(era, &[], "load", &[]).expect("every release has the profile")
+}
+
+/// Records for each limit whether the last of `steps` that mentions it sets it.
+fn note_limits(steps: &[Step], is_set: &mut BTreeMap<String, bool>) {
+    for step in steps {
+        match (step.added(), step.bare()) {
+            (Some(AddedStep::Machines(machines)), _) => {
+                is_set.insert("machines".to_owned(), machines.of.is_some() || machines.cores != Some(8));
+            }
+            (Some(AddedStep::SetQuota(set)), _) => {
+                let (name, value) = &set.settings.0[0];
+                is_set.insert(format!("{name} {:?}", set.client_id), value.is_some());
+            }
+            (Some(AddedStep::Throttle(throttle)), _) => {
+                for (partition, _) in throttle.reassign.iter().flat_map(|table| &table.0) {
+                    let (topic, _) = partition.rsplit_once('-').expect("a partition has a number");
+                    is_set.insert(format!("throttle {topic}"), true);
+                }
+            }
+            (None, Step::Set(set))
+                if set.settings.get("leader.replication.throttled.replicas") == Some(&None) =>
+            {
+                is_set.insert(format!("throttle {}", set.topic), false);
+            }
+            (None, Step::SetBroker(set)) if set.settings.0[0].0.starts_with("max.connection") => {
+                let (name, value) = &set.settings.0[0];
+                is_set.insert(name.clone(), value.is_some());
+            }
+            (None, Step::When(when)) => note_limits(&when.steps, is_set),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn the_final_phase_removes_every_limit_that_a_plan_has_set() {
+    let (question, mut seen) = (question("4.4"), BTreeSet::new());
+    for seed in 0..200 {
+        let drawn = question.plan(seed).0;
+        let (faults, end) = drawn.scenario.steps.split_at(drawn.settles_at);
+        let mut is_set = BTreeMap::new();
+        note_limits(faults, &mut is_set);
+        // A removal during the faults may fail, so the final phase must repeat it.
+        is_set.values_mut().for_each(|is_set| *is_set = true);
+        note_limits(end, &mut is_set);
+        assert!(is_set.values().all(|is_set| !is_set), "seed {seed}: {is_set:?}");
+        seen.extend(is_set.keys().filter_map(|limit| limit.split(' ').next()).map(str::to_owned));
+    }
+    let limits = [
+        "consumer_byte_rate",
+        "machines",
+        "max.connection.creation.rate",
+        "max.connections.per.ip",
+        "producer_byte_rate",
+        "request_percentage",
+        "throttle",
+    ];
+    assert_eq!(Vec::from_iter(seen), limits);
+}
+
+#[test]
+fn only_releases_with_a_control_plane_listener_get_one() {
+    let has_listener = |era| {
+        let question = question(era);
+        let mut plans = (0..30).map(|seed| question.plan(seed).0.scenario);
+        plans.any(|plan| plan.cluster.settings.get("control.plane.listener.name").is_some())
+    };
+    assert_eq!(["2.1", "2.8", "4.4"].map(has_listener), [false, true, false]);
+}
