@@ -114,6 +114,12 @@ fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
 }
 
 #[test]
+fn a_plan_with_a_refused_admin_command_replays_to_the_same_hash() {
+    // The final phase of this plan removes a limit that is no longer set, which the admin tool refuses.
+    replay("era=2.8 profile=load seed=4");
+}
+
+#[test]
 fn one_line_for_each_bug_of_the_museum_replays_to_the_same_hash() {
     let (book, mut causes, mut lines) = (Book::carried(), BTreeSet::new(), BTreeSet::new());
     for rung in &book.rungs {

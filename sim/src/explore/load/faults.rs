@@ -98,8 +98,8 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> 
         };
         let at = near_faults(draw, 9, plan).min(Micros(plan.window.0 - lasts.0));
         plan.planned.extend(fault.planned.into_iter().map(|(after, step)| (at + after, step)));
-        // The final phase waits for each removal, which fails if the cluster has not recovered. The liveness properties
-        // report that, so the step itself is allowed to fail.
+        // The final phase waits for each removal. The step is allowed to fail, because the limit may be gone already,
+        // or the cluster may not have recovered. The liveness properties report the second case.
         let removal = removal.map(|step| Step::MayMiss(Box::new(step)));
         plan.settle.extend(removal.filter(|step| !plan.settle.contains(step)));
     }

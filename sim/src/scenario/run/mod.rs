@@ -658,8 +658,10 @@ fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
                     left.push(Step::When(When { steps, ..when.clone() }));
                 }
             }
-            step if !gone.contains(&path.to_string()) => left.push(step.clone()),
-            _ => {}
+            _ if gone.contains(&path.to_string()) => {}
+            // An admin command that is allowed to fail stays so, because its failure would otherwise end the run.
+            bare if bare.kind() == Kind::Operator => left.push(step.clone()),
+            bare => left.push(bare.clone()),
         }
     }
     left
