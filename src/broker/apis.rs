@@ -76,7 +76,9 @@ impl Broker {
         let RequestContext { reply_to, from, version } = context;
         if let Request::IncrementalAlterConfigs(alter) = &request
             && let ConfigResource::Broker(broker) = alter.resource
-            && let outcome @ Err(_) = self.validate_resize(broker, &alter.settings)
+            && let outcome @ Err(_) = self.validate_resize(broker, &alter.settings, |of, name| {
+                self.metadata_image()?.broker_setting(of, name)
+            })
         {
             return env.reply(reply_to, IncrementalAlterConfigsResponse { outcome }.into());
         }

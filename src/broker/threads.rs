@@ -6,7 +6,6 @@
 //! Left out: a second validation when a broker applies the settings; the settings of a single listener.
 
 use super::Broker;
-use super::control::ControlPlane;
 use super::data_plane::DataPlane;
 use crate::command::{OperatorError, refuse};
 use crate::config::ThreadConfig;
@@ -29,21 +28,23 @@ impl Broker {
     }
 
     /// Checks whether this broker accepts changes to the dynamic settings of the broker `of`, or with `None`, to the
-    /// cluster-wide defaults. A value of `None` removes a setting.
+    /// cluster-wide defaults. A value of `None` removes a setting. `stored` looks up the dynamic settings before the
+    /// changes.
     ///
     /// # Errors
     /// If the changes would more than halve or more than double one of this broker's thread pools.
-    pub fn validate_resize(
+    pub fn validate_resize<'a>(
         &self,
         of: Option<BrokerId>,
-        changes: &BTreeMap<String, Option<String>>,
+        changes: &'a BTreeMap<String, Option<String>>,
+        stored: impl Fn(Option<BrokerId>, &str) -> Option<&'a str>,
     ) -> Result<(), OperatorError> {
-        let setting = |broker: Option<BrokerId>, name: &str| match (changes.get(name), &self.control) {
-            (Some(value), _) if broker == of => value.as_deref(),
-            (_, ControlPlane::ZooKeeper(control)) => control.broker_setting(broker, name),
-            (_, ControlPlane::KRaft(control)) => control.image().broker_setting(broker, name),
+        let changed = |broker: Option<BrokerId>, name: &str| match changes.get(name) {
+            Some(value) if broker == of => value.as_deref(),
+            _ => stored(broker, name),
         };
-        let new = self.data.config.threads.with_dynamic(self.id(), setting);
-        self.threads().validate_resize(&new).or_else(|message| refuse(KafkaError::InvalidRequest, message))
+        let threads = &self.data.config.threads;
+        let (old, new) = (threads.with_dynamic(self.id(), &stored), threads.with_dynamic(self.id(), changed));
+        old.validate_resize(&new).or_else(|message| refuse(KafkaError::InvalidRequest, message))
     }
 }

@@ -39,6 +39,13 @@ impl Checks {
             let life = self.history.lives.get(partition).unwrap_or(&untouched);
             let replicas = nodes.brokers().filter_map(|(_, broker)| nodes.replica(broker, partition));
             let configs: Vec<&TopicConfig> = replicas.map(|view| view.log.config()).collect();
+            // If no replica is running, only the topic's own settings in the cluster metadata are known.
+            let settings = configs.is_empty().then(|| nodes.control_plane().topic_settings(partition.topic));
+            let settings = settings.unwrap_or_default();
+            let has_retention = configs.iter().any(|config| has_own_retention(config))
+                || settings.iter().any(|(name, value)| name.starts_with("retention.") && value != "-1");
+            let is_compacted = configs.iter().any(|config| config.cleanup.compact)
+                || settings.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
             let mut add = |property, reason: Option<&'static str>| {
                 let is_violated =
                     self.violations.iter().any(|one| (one.property, one.partition) == (property, partition));
@@ -49,13 +56,13 @@ impl Checks {
                 }));
             };
             add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));
-            if configs.iter().any(|config| has_own_retention(config)) {
+            if has_retention {
                 add(
                     retention_allows::INFO.name,
                     life.expired.is_empty().then_some("retention deleted no records"),
                 );
             }
-            if life.is_compacted() || configs.iter().any(|config| config.cleanup.compact) {
+            if life.is_compacted() || is_compacted {
                 add(compaction_keeps_latest::INFO.name, why_compaction_is_unchecked(life));
                 add(compacted_replicas_agree::INFO.name, why_replicas_are_not_compared(ghost, life));
             }

@@ -115,3 +115,12 @@ fn start_up_takes_longer_with_more_partitions_and_may_exceed_the_registration_ti
         }
     }
 }
+
+#[test]
+fn a_resize_is_validated_against_the_previous_resize() {
+    let resize = |threads: u32| json!({ "set_broker": { "settings": { "num.io.threads": threads } } });
+    for release in RELEASES {
+        let steps = [json!({ "machines": {} }), resize(16), resize(32), json!({ "run_for": "1s" })];
+        assert!(told(release, 1, &json!({}), &steps).contains("num.io.threads=32"));
+    }
+}

@@ -224,6 +224,11 @@ impl Verb<SetBroker> for verb::SetBroker {
             None => None,
             Some(role) => Some(run.look().broker_id(run.who(role)?)?),
         };
+        let is_unlimited = |role| run.who(role).is_some_and(|node| run.world.machine_spec(node).is_none());
+        if set.broker.as_ref().is_some_and(is_unlimited) && set.settings.names().all(ThreadConfig::is_dynamic)
+        {
+            return Some(UNLIMITED.to_owned());
+        }
         let known = broker_settings(run, whose)?;
         let has = |(name, value): &(String, Option<Setting>)| {
             known.get(name) == value.as_ref().map(|Setting(value)| value)
@@ -259,7 +264,14 @@ impl Verb<SetBroker> for verb::SetBroker {
             let is_receiver = |(node, _): &(NodeId, _)| broker.is_none_or(|(_, named)| named == *node);
             let receiver = run.world.nodes.brokers().find(is_receiver);
             let of = broker.map(|(id, _)| id);
-            if let Some(Err(error)) = receiver.map(|(_, receiver)| receiver.validate_resize(of, &settings)) {
+            let outcome = receiver.map(|(_, receiver)| {
+                let [defaults, own] =
+                    [None, Some(receiver.id())].map(|of| broker_settings(run, of).unwrap_or_default());
+                receiver.validate_resize(of, &settings, |broker, name| {
+                    if broker.is_some() { &own } else { &defaults }.get(name).map(String::as_str)
+                })
+            });
+            if let Some(Err(error)) = outcome {
                 run.heading(&text);
                 return run.expect_outcome(Err(error), refused, at.step);
             }

@@ -139,7 +139,7 @@ pub(super) const COLUMNS: [Column; 30] = [
         .rate()
         .gain()
         .means(
-            "RequestHandlerAvgIdlePercent over the whole scenario, for the busiest broker (the one with the lowest \
+            "RequestHandlerAvgIdlePercent since the `machines` step, for the busiest broker (the one with the lowest \
              value)",
         ),
     load("net idle %", "network_idle_percent", |came| Some(came.load()?.network_threads.thousandths()? * 100))
