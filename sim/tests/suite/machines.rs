@@ -33,7 +33,7 @@ fn played(release: &str, settings: &Value, steps: &[Value]) -> Result<RunResult,
 fn assert_fails<T>(result: Result<T, String>, expected: &str) {
     let error = result.err().unwrap_or_else(|| panic!("no error, but expected: {expected}"));
     // A rendered error is wrapped, so a line break can replace any space.
-    let error = error.split_whitespace().collect::<Vec<_>>().join(" ");
+    let error = error.split_whitespace().filter(|word| *word != "│").collect::<Vec<_>>().join(" ");
     assert!(error.contains(expected), "{error}\nexpected: {expected}");
 }
 

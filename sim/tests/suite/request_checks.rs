@@ -197,6 +197,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
         (json!({ "elect_preferred": ["orders-0"] }), None),
         (json!({ "elect_unclean": ["orders-0"] }), None),
         (json!({ "delete_topic": { "topic": "new" } }), None),
+        (json!({ "set_quota": { "settings": { "producer_byte_rate": 1000 } } }), None),
         (json!({ "set_broker": { "settings": { "log.roll.ms": 60000 } } }), Some(false)),
         (json!({ "set_feature": { "feature": "transaction.version", "level": 2 } }), Some(false)),
         (json!({ "remove_voter": "controller-102" }), Some(false)),

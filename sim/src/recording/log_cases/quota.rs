@@ -4,8 +4,9 @@
 use super::play::Stopped;
 use kafka::broker::QuotaReplay;
 use kafka::config::QuotaWindow;
-use kafka::era::Era;
+use kafka::era::{Era, Release};
 use kafka::rules::quota_response::QuotaResponse;
+use kafka::rules::{Rule, Rules};
 use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use std::num::{NonZeroU16, NonZeroU64};
@@ -44,8 +45,8 @@ impl QuotaCase {
         }
         let sample = Micros::from_millis(1000 * i64::from(self.sample_seconds.get()));
         let window = QuotaWindow::new(self.samples.get().into(), sample);
-        // In a recorded fetch case, the bytes of a throttled fetch never count, whatever the release.
-        let rules = kafka::rules::Rules { quota_response: QuotaResponse::Immediate, ..era.rules };
+        // In a recorded fetch case, the bytes of a throttled fetch never count, as from Kafka 2.0 on.
+        let rules = Rules { quota_response: QuotaResponse::of(Release::new(2, 0, 0)), ..era.rules };
         let mut quota = QuotaReplay::new(self.quota.get(), window, &rules);
         for (number, &(millis, bytes, recorded)) in (1..).zip(&self.steps) {
             let now = Time(u64::from(millis) * 1000);
