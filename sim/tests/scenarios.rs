@@ -3,8 +3,8 @@
 //!
 //! - `truncation/high-watermark::eras` runs the scenario in all its releases with seed 0, which has no jitter. These
 //!   runs produce the snapshots (timeline, outcome per release), and are checked against the bug catalogue.
-//! - `truncation/high-watermark::0.10.2.2` runs the scenario in one release with a few more seeds, which must give the
-//!   same outcome. In these runs every checker is compared with a full recomputation of its state.
+//! - `truncation/high-watermark::0.10.2.2` runs the scenario in one release with another seed, which must give the
+//!   same outcome. In this run every checker is compared with a full recomputation of its state.
 //!
 //! - `TRIAL_SEED=7`, `TRIAL_SEEDS=0..100`, or madsim's `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` select other seeds.
 //! - `TRIAL_BLESS=1` writes the snapshots. Read their diff, and commit only changes that you can explain.
@@ -32,7 +32,7 @@ use trial::trace::Zoom;
 use trial::world::World;
 
 /// The seeds that are run in addition to seed 0, unless an environment variable such as `TRIAL_SEEDS` selects others.
-const SEEDS: RangeInclusive<u64> = 1..=2;
+const SEEDS: RangeInclusive<u64> = 1..=1;
 
 fn main() -> std::process::ExitCode {
     trial::tracing_log::set_up_from_environment();

@@ -24,6 +24,7 @@ fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
 const SHORTER: &[(&str, &[(&str, &str)])] = &[
     ("explore", &[("--trials", "20"), ("--for", "2s")]),
     ("museum", &[("--trials", "1"), ("--shrink", "1s")]),
+    ("perf", &[("--num-records", "2000"), ("--messages", "2000")]),
     ("run", &[("--seeds", "0..5")]),
     ("shrink", &[("--budget", "1s")]),
     ("why", &[("--moments", "4"), ("--futures", "2")]),
@@ -34,8 +35,13 @@ const ENDLESS: [&str; 3] = ["explore", "shrink", "why"];
 
 /// The test skips the `--help` examples that use one of these flags, because they are too slow. The text next to each
 /// flag says why it is slow and which other test covers it.
-const EXCEPTED: [(&str, &str); 1] =
-    [("--planted", "searches for each planted bug in turn; tests/suite/museum.rs searches for one")];
+const EXCEPTED: [(&str, &str); 2] = [
+    ("--planted", "searches for each planted bug in turn; tests/suite/museum.rs searches for one"),
+    (
+        "markdown",
+        "runs a trial for each release in the bug catalogue; tests/suite/museum.rs prints that page",
+    ),
+];
 
 /// Extracts the example commands of a help page. `a && b` is two commands, and text after two spaces is a description.
 fn examples(page: &str) -> Vec<Vec<String>> {
@@ -78,6 +84,11 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
         // To save time, limit this example command from `trial museum --help` to one Kafka release. By default it makes
         // random runs in all releases.
         words.extend(["--era", "2.8.0"].map(str::to_owned));
+    }
+    if name == "museum" && is_shorter {
+        // Start with an empty results file. `trial museum` runs a trial for each release in the file, to find out
+        // whether its results are outdated.
+        words.extend(["--file", "results.json"].map(str::to_owned));
     }
     if ENDLESS.contains(&name.as_str()) && !is_shorter {
         words.extend(flags[..1].iter().flat_map(|(flag, value)| [(*flag).to_owned(), (*value).to_owned()]));
