@@ -21,8 +21,8 @@
 //! The client process is notified of a lost connection with [`kernel::work::Work::Lost`](crate::kernel::work::Work).
 //! Requests that were already sent still arrive and are handled. Their responses are discarded.
 //!
-//! Not simulated: TCP windows, keep-alive, `connections.max.idle.ms` and the retransmission limit `tcp_retries2`. That
-//! limit is 15 minutes, so Kafka's own timeouts expire first.
+//! Not simulated: TCP windows, keep-alive and the retransmission limit `tcp_retries2`. That limit is 15 minutes, so
+//! Kafka's own timeouts expire first.
 
 pub mod connection;
 pub mod ends;

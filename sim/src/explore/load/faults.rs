@@ -16,6 +16,7 @@ use crate::explore::workload::produce;
 use crate::load::MachineSpec;
 use crate::scenario::cluster::Cluster;
 use crate::scenario::step::{AddedStep, Produce, SetBroker, SetQuota, SetTopic, Step, Throttle};
+use crate::scenario::words::Bandwidth;
 use crate::scenario::words::{Many, Partition, Role, Setting, Span, Table};
 use kafka::broker::ClientQuota;
 use kafka::config::{ConfigKind, ThreadConfig, ThrottleSide, default_of};
@@ -172,7 +173,8 @@ impl Drawing<'_> {
     /// Starts a throttled reassignment. After `lasts`, the operator raises the throttle, verifies the reassignment, or
     /// does nothing. Returns a step that ends the throttle even if the reassignment is in progress or a broker is down.
     fn throttled_reassignment(&mut self, of: TopicPartition, target: Vec<i32>, lasts: Micros) -> Step {
-        let throttle = |rate, reassign| AddedStep::Throttle(Throttle { rate, reassign }).into();
+        let throttle =
+            |rate, reassign| AddedStep::Throttle(Throttle { rate: Bandwidth(rate), reassign }).into();
         let reassign = Some(Table(vec![(of.to_string(), target)]));
         self.operate(Micros::ZERO, of, throttle(self.draw.of(7, &[100, 1_000, 10_000]), reassign));
         match self.draw.up_to(8, 2) {

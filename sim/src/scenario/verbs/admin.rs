@@ -273,6 +273,10 @@ impl Verb<SetBroker> for verb::SetBroker {
             });
             if let Some(Err(error)) = outcome {
                 run.heading(&text);
+                if at.in_trigger && refused.is_none() {
+                    run.miss(at.step, at.verb, &format!("the admin command was refused: {}", error.message));
+                    return Ok(());
+                }
                 return run.expect_outcome(Err(error), refused, at.step);
             }
         }

@@ -13,6 +13,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, Runner, Stop};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::text::strict::objects;
+use crate::scenario::words::Bandwidth;
 use crate::scenario::words::{Many, Partition, Table};
 use crate::world::control_plane::Settings;
 use kafka::command::Command;
@@ -28,8 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[non_exhaustive]
 pub struct Throttle {
     /// The bytes per second that each broker of the reassignment may send as a leader, and may fetch as a follower.
-    #[schemars(range(min = 1))]
-    pub rate: u64,
+    pub rate: Bandwidth,
     /// The reassignment to start: a map from partition to broker ids, preferred leader first. If omitted, a
     /// reassignment must be in progress.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -120,13 +120,13 @@ fn throttle_commands(step: &Throttle, run: &Runner<'_>) -> Vec<Command> {
         .copied()
         .collect();
     let lists = topics.into_iter().filter_map(|topic| set_replicas(run, topic, |side| list(topic, side)));
-    lists.chain(brokers.into_iter().filter_map(|broker| set_rates(run, broker, Some(step.rate)))).collect()
+    lists.chain(brokers.into_iter().filter_map(|broker| set_rates(run, broker, Some(step.rate.0)))).collect()
 }
 
 impl Verb<Throttle> for verb::Throttle {
     fn check(step: &Throttle, names: &Names, path: &Path) -> Result<(), Found> {
-        if step.rate == 0 || i64::try_from(step.rate).is_err() {
-            let what = format!("`rate` is {}; expected 1 to {} bytes per second", step.rate, i64::MAX);
+        if step.rate.0 == 0 || i64::try_from(step.rate.0).is_err() {
+            let what = format!("`rate` is {}; expected 1 to {} bytes per second", step.rate.0, i64::MAX);
             return Err((path.key("rate"), Problem::new(what)));
         }
         step.reassign.iter().try_for_each(|table| verb::Reassign::check(table, names, &path.key("reassign")))
@@ -150,7 +150,7 @@ impl Verb<Throttle> for verb::Throttle {
     }
 
     fn act(step: &Throttle, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        run.heading(&format!("throttle reassignments to {} bytes per second", step.rate));
+        run.heading(&format!("throttle reassignments to {} bytes per second", step.rate.0));
         for command in throttle_commands(step, run) {
             run.order_without_heading(command, None, at)?;
         }
