@@ -187,7 +187,7 @@ pub fn batches_of(
 }
 
 /// Returns whether a batch that contains only `record` would exceed the size limit `most`, in bytes.
-#[inline]
+#[inline(always)]
 pub fn is_larger_than(most: u64, record: &ProducerRecord, format: MessageFormat) -> bool {
     let header = HEADER_LENGTH as u64;
     match format {

@@ -13,7 +13,7 @@ use crate::world::faults::Code;
 use crate::world::nodes::{Process, Status};
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::ApiKey;
-use kafka::node::{Channel, Effect, ExitReason};
+use kafka::node::{Channel, ExitReason};
 use kafka::note::{BrokerNote, Note};
 use std::sync::Arc;
 
@@ -243,8 +243,8 @@ impl World {
     /// Records, for the run's output, what a broker's threads did between two simulation events. The entry is
     /// attributed to the earlier event.
     fn record_note(&mut self, node: NodeId, note: BrokerNote) {
-        let (last, now) = (EventId(self.kernel.events.saturating_sub(1)), self.nodes.now);
-        self.apply_effect(node, last, now, Effect::Note(Box::new(Note::Broker(note))));
+        let last = EventId(self.kernel.events.saturating_sub(1));
+        self.take_note(node, last, &Note::Broker(note));
     }
 
     /// Runs `action`, such as sending a response, as a simulation event in which the node's process handles no input.

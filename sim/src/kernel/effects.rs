@@ -19,6 +19,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::conversion::as_in_the_log;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Effect, ExitReason, ReplyTo};
+use kafka::note::Note;
 use kafka::time::{Micros, Time};
 
 /// Returns the timeout of a node's attempt to open a connection. The node may cancel the attempt earlier.
@@ -42,7 +43,7 @@ impl World {
     /// Carries out one action that a process requested, such as sending a message. `id` is the simulation event during
     /// which the process requested it. If the action sends a message, `leaves` is the time at which the message leaves
     /// the node.
-    #[inline]
+    #[inline(always)]
     pub(super) fn apply_effect(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         match effect {
@@ -72,13 +73,16 @@ impl World {
                 }
             }
             Effect::Deliver(delivery) => self.deliver(node, id, delivery),
-            Effect::Note(note) => {
-                self.recorder.count(&note);
-                if self.is_watched() {
-                    self.record(id, node, Fact::Note(&note));
-                }
-            }
+            Effect::Note(note) => self.take_note(node, id, &note),
             Effect::Exit(reason) => self.end_process(node, id, LifeEvent::Ended, Some(reason)),
+        }
+    }
+
+    /// Passes a protocol event that a node reports to the event recorder and the metrics.
+    pub(super) fn take_note(&mut self, node: NodeId, id: EventId, note: &Note) {
+        self.recorder.count(note);
+        if self.is_watched() {
+            self.record(id, node, Fact::Note(note));
         }
     }
 
@@ -117,6 +121,7 @@ impl World {
         network.transmit(scheduler, connection, Direction::Forward, packet, leaves, verdict);
     }
 
+    #[inline(always)]
     pub(super) fn reply(&mut self, node: NodeId, id: EventId, leaves: Time, to: ReplyTo, response: Response) {
         let network = &mut self.kernel.network;
         let Replied::Sent(serving) = network.reply(node, to) else { return };

@@ -138,7 +138,7 @@ impl World {
     }
 
     /// Passes a packet to its connection, after the destination machine has received the whole packet.
-    #[inline]
+    #[inline(always)]
     pub(super) fn packet_received(&mut self, inbound: Inbound) -> Option<EventId> {
         let Inbound { connection: id, direction, packet, cause } = inbound;
         let now = self.nodes.now;

@@ -63,12 +63,14 @@ impl MetadataCache {
     }
 
     /// Returns whether the cache contains this partition.
+    #[inline]
     pub fn contains(&self, partition: TopicPartition) -> bool {
         let known = self.snapshot.topics.get(&partition.topic);
         known.is_some_and(|partitions| partitions.contains_key(&partition.partition))
     }
 
     /// The id of a topic, if the controller has sent one.
+    #[inline]
     pub(in crate::broker) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.snapshot.topic_ids.get(&topic).copied()
     }

@@ -296,6 +296,7 @@ impl ReplicaManager {
 /// Returns whether a fetch can be answered without waiting. That is the case if `min_bytes` are available, if
 /// `max_wait` is zero, or if it has no partitions. It is also the case if a partition has an error or a diverging
 /// epoch, or requires an immediate response (`is_urgent`).
+#[inline]
 fn is_complete(fetch: &DelayedFetch, checked: impl Iterator<Item = CheckedPartition>) -> bool {
     let request = &fetch.request;
     let mut wanted = u64::from(request.min_bytes);
