@@ -32,7 +32,8 @@ pub enum AnyProfile {
     /// The profile `log`: topics have compaction and short retention, while followers are unavailable and brokers
     /// crash.
     Log,
-    /// The profile `load`: brokers have small machines and few threads, and are sometimes overloaded during faults.
+    /// The fault profile `load`: brokers have slow hardware and few threads, and are sometimes overloaded during
+    /// faults.
     Load,
 }
 

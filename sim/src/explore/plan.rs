@@ -8,7 +8,7 @@
 //! 4. In KRaft clusters, controller faults and early metadata snapshots (modules `controllers` and `metadata`).
 //! 5. In one scenario of three, optional features such as a topic deletion (module `extras`).
 //! 6. Retention and compaction (module `log`): always with the fault profile `log`, and sometimes with `everything`.
-//! 7. Small machines, traffic peaks, quotas and throttles (module `load`), with the fault profile `load`.
+//! 7. Slow broker hardware, traffic peaks, quotas and throttles (module `load`), with the fault profile `load`.
 //! 8. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
 //!
 //! Steps are sorted by time and separated by `run_for` steps. A run skips any generated step that is impossible when

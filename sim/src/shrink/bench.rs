@@ -6,7 +6,7 @@
 //! 2. It fails in the same way as the current scenario.
 //! 3. Its failure has the same cause, as defined below.
 //! 4. For a liveness failure, it ends with no fault active. It also gives the cluster as much time to recover as the
-//!    original scenario did, and keeps no quota, throttle or small machine that the original scenario removed.
+//!    original scenario did, and keeps no quota, throttle or hardware limit that the original scenario removed.
 //! 5. It fails for every seed in [`Bench::seeds`], so the failure stays as reproducible as before. Near the end of
 //!    shrinking, all those runs must also violate the same properties and lose the same records.
 //!

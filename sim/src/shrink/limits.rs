@@ -1,8 +1,8 @@
-//! Finds the limits on capacity that are still in force at the end of a scenario: small machines, client quotas,
+//! Finds the limits on capacity that are still in force at the end of a scenario: slow broker hardware, client quotas,
 //! replication throttles and dynamic connection limits.
 //!
-//! Such a limit can violate a liveness property just by making the cluster slow. The shrinker must therefore not remove
-//! the step that ends a limit while it keeps the step that sets the limit.
+//! Such a limit can violate a liveness property just by making the cluster slow. The shrinker, which minimizes a
+//! failing scenario, must therefore not remove the step that ends a limit while keeping the step that sets the limit.
 
 use crate::load::MachineSpec;
 use crate::scenario::file::Scenario;
@@ -12,7 +12,8 @@ use crate::world::World;
 use kafka::config::{ThreadConfig, ThrottleSide};
 use std::collections::BTreeSet;
 
-/// Returns the names of the limits that are in force in `world`, the cluster at the end of a run of `plan`.
+/// Returns the names of the capacity limits, such as quotas, that are in force in `world`, the simulated cluster at the
+/// end of a run of the scenario `plan`.
 pub(super) fn in_force(plan: &Scenario, world: &World) -> BTreeSet<String> {
     let mut limits = set_by(&plan.steps);
     let mut machines = world.nodes.broker_nodes().filter_map(|(_, node)| world.machine_spec(node));
@@ -36,8 +37,9 @@ fn set_by(steps: &[Step]) -> BTreeSet<String> {
     limits.into_iter().map(|(_, name)| name).collect()
 }
 
-/// Applies `steps` to `limits`, which holds pairs of a client or broker and a setting. A step inside a `when` step may
-/// never run, so its removals do not count (`is_certain` is false).
+/// Updates `limits`, the quotas and connection limits in force, with the changes that `steps` make. Each entry is a
+/// client or broker and a setting name. A step inside a conditional `when` step may never run (`is_certain` is false),
+/// so the limits that such a step removes stay in `limits`.
 fn follow(steps: &[Step], is_certain: bool, limits: &mut BTreeSet<(Option<String>, String)>) {
     for step in steps {
         let (whose, Table(changes)): (_, Table<Option<Setting>>) = match (step.added(), step.bare()) {

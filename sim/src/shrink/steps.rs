@@ -146,8 +146,8 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Returns simpler forms of a `machines` step, each with one value fewer, or a throttled reassignment without its
-/// throttle. Returns nothing for any other step.
+/// Returns simpler forms of a scenario step: a `machines` step with one hardware parameter omitted, or a throttled
+/// reassignment without its throttle. Returns nothing for any other step.
 fn plainer_added(step: &Step) -> Vec<Step> {
     match step.added() {
         Some(AddedStep::Throttle(throttle)) => Vec::from_iter(throttle.reassign.map(Step::Reassign)),

@@ -86,8 +86,8 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
         words.extend(["--era", "2.8.0"].map(str::to_owned));
     }
     if name == "museum" && is_shorter {
-        // Start with an empty results file. `trial museum` runs a trial for each release in the file, to find out
-        // whether its results are outdated.
+        // Start with an empty results file. Otherwise `trial museum` simulates a scenario for each Kafka release in the
+        // file, to find out whether the stored results are outdated.
         words.extend(["--file", "results.json"].map(str::to_owned));
     }
     if ENDLESS.contains(&name.as_str()) && !is_shorter {

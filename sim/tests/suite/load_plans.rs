@@ -1,4 +1,4 @@
-//! Tests the random scenarios of the profile `load`.
+//! Tests the random overload scenarios that `trial explore --profile load` generates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use trial::explore::trial::Question;
@@ -8,7 +8,7 @@ fn question(era: &str) -> Question {
     Question::read(era, &[], "load", &[]).expect("every release has the profile")
 }
 
-/// Records for each limit whether the last of `steps` that mentions it sets it.
+/// Records in `is_set` whether each quota, throttle, connection limit or hardware limit is still set after `steps`.
 fn note_limits(steps: &[Step], is_set: &mut BTreeMap<String, bool>) {
     for step in steps {
         match (step.added(), step.bare()) {
@@ -48,7 +48,7 @@ fn the_final_phase_removes_every_limit_that_a_plan_has_set() {
         let (faults, end) = drawn.scenario.steps.split_at(drawn.settles_at);
         let mut is_set = BTreeMap::new();
         note_limits(faults, &mut is_set);
-        // A removal during the faults may fail, so the final phase must repeat it.
+        // Removing a limit may fail while faults are active, so the final recovery phase must remove the limit again.
         is_set.values_mut().for_each(|is_set| *is_set = true);
         note_limits(end, &mut is_set);
         assert!(is_set.values().all(|is_set| !is_set), "seed {seed}: {is_set:?}");

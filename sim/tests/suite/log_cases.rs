@@ -105,7 +105,7 @@ fn quota_cases_are_equal_and_a_changed_quota_is_a_difference() {
     let text = std::fs::read_to_string(vector("log-life/quota-4.4.0.jsonl")).unwrap();
     let (code, said) =
         compare_text(folder.path(), "quota-4.4.0.jsonl", &text.replace("\"quota\":", "\"quota\":7"));
-    // One of the cases never exceeds its quota, so a higher quota does not change its results.
+    // One of the six quota test cases never exceeds its quota, so a higher quota does not change that case's results.
     assert!(code == Some(1) && said.contains("5 of 6 quota cases differ"), "{said}");
     assert_eq!(
         compare_text(folder.path(), "quota-2.8.2.jsonl", &text).0,

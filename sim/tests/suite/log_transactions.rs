@@ -299,7 +299,7 @@ fn transaction_state_matches_the_log_after_a_crash_a_truncation_and_a_deletion()
     assert_eq!(seen(&follower, 9), (Offset(9), vec![], vec![]));
 }
 
-/// Builds a log of one segment with two aborted transactions, at the offsets 0 to 3, and closes it.
+/// Builds and closes a log of one segment, with two aborted transactions at the offsets 0 to 3.
 fn two_aborts(disk: &mut SimDisk) {
     let mut log = new_log("3.9.2", &config(), disk);
     for sequence in 0..2 {
@@ -324,7 +324,7 @@ fn a_truncation_removes_only_the_index_entries_of_truncated_markers() {
 fn a_truncation_does_not_restore_a_missing_index_entry() {
     let mut disk = disk();
     two_aborts(&mut disk);
-    // A log cleaner with the bug KAFKA-13727 keeps aborted records, but drops their entries from the index.
+    // A log cleaner with the bug KAFKA-13727 keeps aborted records, but drops their transaction index entries.
     write(&mut disk, &format!("{LOG_DIRECTORY}/orders-0/00000000000000000000.txnindex"), &[]);
     let mut log = open(orders(), "3.9.2", CLEAN, &mut disk);
     assert_eq!(seen(&log, 4), (Offset(4), vec![], vec![]));

@@ -1,4 +1,5 @@
-//! Tests the step `machines`: its errors, the settings that depend on it, and the heap.
+//! Tests the scenario step `machines`, which sets the brokers' simulated hardware: the step's errors, the settings that
+//! depend on the step, and the heap limit.
 
 use serde_json::{Value, json};
 use trial::scenario::parse::parse;
@@ -32,7 +33,7 @@ fn played(release: &str, settings: &Value, steps: &[Value]) -> Result<RunResult,
 
 fn assert_fails<T>(result: Result<T, String>, expected: &str) {
     let error = result.err().unwrap_or_else(|| panic!("no error, but expected: {expected}"));
-    // A rendered error is wrapped, so a line break can replace any space.
+    // Error messages are wrapped for the terminal, so a line break can replace any space.
     let error = error.split_whitespace().filter(|word| *word != "│").collect::<Vec<_>>().join(" ");
     assert!(error.contains(expected), "{error}\nexpected: {expected}");
 }

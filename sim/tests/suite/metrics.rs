@@ -7,14 +7,14 @@ use std::path::Path;
 const OVERLOAD: &str = "load/handler-threads";
 const SLOW_FOLLOWER: &str = "replication/slow-follower";
 
-/// Runs `trial`, which must succeed, and returns its output.
+/// Runs the `trial` command, which must succeed, and returns its output.
 fn printed(arguments: &[&str]) -> String {
     let (code, output, errors) = trial_in(Path::new(env!("CARGO_TARGET_TMPDIR")), arguments);
     assert_eq!(code, 0, "{output}{errors}");
     output
 }
 
-/// Runs `trial` in Kafka 4.4 with JSON output, and returns the object of each run.
+/// Runs the `trial` command for Kafka 4.4 with JSON output, and returns one JSON object for each simulation run.
 fn runs(arguments: &[&str]) -> Vec<Value> {
     let output = printed(&[arguments, &["--era", "4.4", "--format", "json"]].concat());
     output.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()

@@ -84,7 +84,7 @@ fn clients_of_any_release_work_with_brokers_of_any() {
 fn the_story_identifies_converted_records() {
     // The 2.8 brokers store the three records m2 to m4 as one batch in message format v2. The printed timeline must
     // show that batch, although the 0.10.2 consumers receive the records in an older format.
-    // consumer-2 starts inside the batch, at m3.
+    // consumer-2 starts reading in the middle of the batch, at the record m3.
     let story = told("2.8.2", "0.10.2.2", "");
     for line in ["reads m1@0 from broker-0", "reads m2..m4@0 from broker-0", "consumer-2    reads m3..m4@0"] {
         assert!(story.contains(line), "{line}\n{story}");

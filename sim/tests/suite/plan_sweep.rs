@@ -115,7 +115,7 @@ fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
 
 #[test]
 fn a_plan_with_a_refused_admin_command_replays_to_the_same_hash() {
-    // The final phase of this plan removes a limit that is no longer set, which the admin tool refuses.
+    // At the end, this generated scenario tries to remove a limit that is no longer set. The admin tool refuses that.
     replay("era=2.8 profile=load seed=4");
 }
 

@@ -218,7 +218,7 @@ fn internal_segment_bytes_overrides_segment_bytes() {
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (_, in_any_release) = topic_defaults(|_| true);
     for name in Definition::all(ConfigKind::Topic).iter().map(|definition| definition.name) {
-        // `throttles.rs` tests the lists of throttled replicas.
+        // The topic settings `*.replication.throttled.replicas` are tested in `throttles.rs`.
         let is_throttle = name.ends_with(".throttled.replicas");
         let is_tested = in_any_release.get(name).is_some() || name == ONLY_OF_TOPICS || is_throttle;
         assert_eq!(has_an_effect(ConfigKind::Topic, name), is_tested, "{name}");

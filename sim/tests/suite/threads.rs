@@ -1,4 +1,5 @@
-//! Tests the thread model of a broker on a described machine: its limits, its bandwidth, and its start-up and shutdown.
+//! Tests the thread model of a broker whose hardware is set by a `machines` step: the broker's limits, bandwidth,
+//! start-up and shutdown.
 
 use serde_json::{Value, json};
 use trial::scenario::parse::parse;
@@ -11,7 +12,7 @@ use trial::trace::Zoom;
 const RELEASES: [&str; 2] = ["2.8", "4.4"];
 
 /// Runs `steps` on one broker that has the topic `t` and three producers. Asserts that all steps succeed, that no
-/// property is violated, and that recording the run does not change it. Returns the story.
+/// checked property is violated, and that recording events does not change the run. Returns the printed timeline.
 fn told(release: &str, partitions: u32, settings: &Value, steps: &[Value]) -> String {
     let producer = json!({ "acks": 1, "enable.idempotence": false, "linger.ms": 0 });
     let file = json!({
@@ -39,13 +40,13 @@ fn told(release: &str, partitions: u32, settings: &Value, steps: &[Value]) -> St
     text
 }
 
-/// Returns the number that follows `before` in a story.
+/// Returns the number that follows the text `before` in the printed timeline of a run.
 fn number_after(story: &str, before: &str) -> u64 {
     let (_, rest) = story.split_once(before).unwrap_or_else(|| panic!("no `{before}` in {story}"));
     rest.split(' ').next().and_then(|word| word.parse().ok()).expect("a number follows")
 }
 
-/// Describes the machine, lets each producer send one record, and runs for nine seconds.
+/// Returns steps that set the broker's hardware, let each producer send one record, and run for nine seconds.
 fn one_record_each(machine: &Value) -> Vec<Value> {
     let send = |by: &str| json!({ "workload": { "by": by, "to": "t-0", "every": "1s", "count": 1 } });
     let sends = ["producer-1", "producer-2", "producer-3"].map(send);
@@ -85,7 +86,7 @@ fn a_broker_closes_idle_connections_only_after_the_limit() {
 
 #[test]
 fn the_network_interface_limits_what_a_broker_receives() {
-    // The 500,000 bytes take 5 s. The last record is sent after 0.5 s.
+    // The broker needs 5 s to receive the 500,000 bytes. The producer sends the last record after 0.5 s.
     let steps = [
         json!({ "machines": { "network": "100kB/s" } }),
         json!({ "workload": { "by": "producer-1", "to": "t-0", "every": "10ms", "size": 10_000, "count": 50 } }),

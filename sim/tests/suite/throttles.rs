@@ -89,7 +89,8 @@ fn each_side_alone_limits_a_new_replica_to_the_rate() {
             (FOLLOWER_REPLICAS, "*", FOLLOWER_RATE, "broker-1"),
         ] {
             let steps = [set(replicas, list), set_rate(broker, rate, 5000), reassign(), wait("40s")];
-            // 5000 bytes per second are about 200 records in 40 s. The leader also allows a first burst.
+            // A throttle of 5000 bytes per second allows about 200 records in 40 s. The leader also allows an initial
+            // burst.
             let records = copied(&passes(release, &steps));
             assert!((180..=250).contains(&records), "{rate} in {release}: {records} records");
         }
@@ -159,7 +160,8 @@ fn verification_removes_the_throttles_only_after_the_reassignment() {
         steps.extend([json!({ "throttle": { "rate": 1_000_000 } }), wait("5s"), verify.clone(), wait("1s")]);
         assert_eq!(lists(&passes(release, &steps)), []);
 
-        // The rates are gone too, so new replica lists do not slow down the next reassignment.
+        // Verifying the reassignment also removed the throttle rates, so new lists of throttled replicas do not slow
+        // down the next reassignment.
         steps.extend([
             set(LEADER_REPLICAS, "*"),
             set(FOLLOWER_REPLICAS, "*"),

@@ -43,12 +43,13 @@ const POOLS: [Value; 2] = [("num.io.threads", 8), ("num.network.threads", 3)];
 /// The connection limits that a scenario lowers, each with its low value.
 const CONNECTION_LIMITS: [Value; 2] = [("max.connections.per.ip", 1), ("max.connection.creation.rate", 2)];
 
-/// The additional wait at the end of a scenario with quotas. Removing a quota does not end a throttle time that has
-/// begun.
+/// The additional wait at the end of a scenario with client quotas. A client that is already throttled stays throttled
+/// for the rest of its throttle time, even after its quota is removed.
 const THROTTLE_WAIT: Micros = Micros::from_millis(15_000);
 
-/// Adds up to two traffic peaks and one to four faults to `plan`, and adds the steps that remove their limits to the
-/// final phase. `machine` is the brokers' machine without faults. Returns the kinds of the faults.
+/// Adds up to two traffic peaks and one to four faults to the generated scenario `plan`. Also adds steps to the final
+/// recovery phase that remove the quotas, throttles and connection limits of these faults. `machine` is the brokers'
+/// hardware without faults. Returns the kinds of the faults.
 pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> BTreeSet<FaultKind> {
     let amounts = Part::Plan.draw(draws, 0);
     for ordinal in 0..amounts.weighed(1, &[(0, 1), (1, 4), (2, 3)]) {
@@ -99,8 +100,9 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> 
         };
         let at = near_faults(draw, 9, plan).min(Micros(plan.window.0 - lasts.0));
         plan.planned.extend(fault.planned.into_iter().map(|(after, step)| (at + after, step)));
-        // The final phase waits for each removal. The step is allowed to fail, because the limit may be gone already,
-        // or the cluster may not have recovered. The liveness properties report the second case.
+        // The final recovery phase waits for each step that removes a quota, throttle or connection limit. The step may
+        // fail, because the limit is gone already or the cluster has not recovered. The liveness checks report the
+        // second case.
         let removal = removal.map(|step| Step::MayMiss(Box::new(step)));
         plan.settle.extend(removal.filter(|step| !plan.settle.contains(step)));
     }
@@ -108,7 +110,7 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> 
     had
 }
 
-/// Returns those of `settings` that the release has and can change without a restart.
+/// Returns those of the broker `settings` that the Kafka release `era` has and can change without a restart.
 fn dynamic_in(era: &Era, settings: [Value; 2]) -> Vec<Value> {
     let is_dynamic = |(name, _): &Value| {
         default_of(ConfigKind::Broker, era, name).is_some() && ThreadConfig::is_dynamic_in(name, era)
@@ -116,13 +118,13 @@ fn dynamic_in(era: &Era, settings: [Value; 2]) -> Vec<Value> {
     settings.into_iter().filter(is_dynamic).collect()
 }
 
-/// Chooses a time up to 4 s before one of the times at which the scenario's general faults are concentrated. Uses the
-/// random values `place` and `place + 1` of `draw`.
+/// Chooses a time up to 4 s before one of the times at which the scenario's other faults, those not specific to
+/// `--profile load`, are concentrated. Uses the random values `place` and `place + 1` of `draw`.
 fn near_faults(draw: Draw, place: usize, plan: &Plan<'_>) -> Micros {
     millis(draw.of(place, &plan.moments).millis().saturating_sub(draw.up_to(place + 1, 4_000)).max(100))
 }
 
-/// Makes the producers send at most 100 records and 60 kB in all to one partition, within at most 5 s.
+/// Adds a traffic peak: the producers together send at most 100 records and 60 kB to one partition, within at most 5 s.
 fn add_peak(draw: Draw, plan: &mut Plan<'_>) {
     let to = draw.up_to(0, plan.shape.partitions.len() as u64 - 1) as usize;
     let (records, size) = draw.of(1, &[(100, 50), (100, 400), (60, 1_000)]);
@@ -143,8 +145,8 @@ fn change(name: &str, value: Option<u64>) -> Table<Option<Setting>> {
 }
 
 impl Drawing<'_> {
-    /// Sets a quota for one client or for all clients, and in half of the cases removes it after `lasts`. Returns the
-    /// step that removes the quota.
+    /// Sets a quota for one client or for all clients, and in half of the cases removes the quota after the duration
+    /// `lasts`. Returns the step that removes the quota.
     fn quota(&mut self, of: TopicPartition, lasts: Micros, cluster: &Cluster, era: &Era) -> Step {
         let draw = self.draw;
         let quotas = ClientQuota::ALL.iter().copied().filter(|quota| quota.exists_in(era.release));
@@ -170,8 +172,9 @@ impl Drawing<'_> {
         step(None)
     }
 
-    /// Starts a throttled reassignment. After `lasts`, the operator raises the throttle, verifies the reassignment, or
-    /// does nothing. Returns a step that ends the throttle even if the reassignment is in progress or a broker is down.
+    /// Starts a throttled reassignment. After the duration `lasts`, the operator raises the throttle, verifies the
+    /// reassignment, or does nothing. Returns a step that ends the throttle even if the reassignment is in progress or
+    /// a broker is down.
     fn throttled_reassignment(&mut self, of: TopicPartition, target: Vec<i32>, lasts: Micros) -> Step {
         let throttle =
             |rate, reassign| AddedStep::Throttle(Throttle { rate: Bandwidth(rate), reassign }).into();

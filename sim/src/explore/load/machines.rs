@@ -1,7 +1,7 @@
-//! Generates the `machines` steps of the profile `load`.
+//! Generates the `machines` steps, which set the brokers' simulated hardware, for `trial explore --profile load`.
 //!
-//! Work that has begun keeps its cost when a machine changes. The lowest bandwidths and the highest CPU costs are
-//! chosen so that such work ends long before the liveness properties are checked.
+//! A CPU, disk or network operation that has begun keeps its duration when the hardware changes. The lowest bandwidths
+//! and the highest CPU costs are chosen so that such operations end long before the liveness properties are checked.
 
 use crate::explore::draw::Draw;
 use crate::explore::profile::FaultKind;
@@ -13,7 +13,7 @@ use crate::scenario::words::{Bandwidth, ByteSize, CpuTime, Many, Role, Span};
 /// The number of nanoseconds in a millisecond.
 const MILLISECOND: u64 = 1_000_000;
 
-/// Chooses the machine that all brokers have at first. It can serve the steady workload, but not every traffic peak.
+/// Chooses the initial hardware of all brokers, which can serve the steady workload but not every traffic peak.
 pub(super) fn small(draw: Draw) -> MachineSpec {
     let mut machine = MachineSpec {
         cores: draw.of(0, &[1, 1, 2, 4]),
@@ -61,7 +61,8 @@ pub(super) fn degraded(machine: &MachineSpec, draw: Draw) -> (FaultKind, Machine
     (kind, slow)
 }
 
-/// Returns a step that gives one broker, or all brokers, every value of `machine` that this module varies.
+/// Returns a step that sets the hardware of one broker, or of all brokers, to `machine`. The step sets every hardware
+/// parameter that this module varies.
 pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
     let mut step = Machines {
         of: of.map(|broker| Many(vec![broker])),
@@ -81,7 +82,8 @@ pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
     AddedStep::Machines(step).into()
 }
 
-/// Returns the steps that give all brokers the default machine, and wait for the work that began on a slower one.
+/// Returns the steps that restore the default hardware of all brokers, and wait for the operations that began on slower
+/// hardware.
 pub(in crate::explore) fn restore_machines() -> [Step; 2] {
     [step(None, &MachineSpec::default()), Step::RunFor(Span(millis(5_000)))]
 }

@@ -2,13 +2,13 @@
 //! are sometimes overloaded while faults happen.
 //!
 //! 1. [`settings`] gives brokers small thread pools, short queues and connection limits, and producers short timeouts.
-//! 2. [`machines`] describes the brokers' machines, and makes one of them slower for a while.
+//! 2. [`machines`] sets the CPU, disk and network capacity of the brokers, and lowers one of these for a while.
 //! 3. [`faults`] adds traffic peaks, client quotas, throttled reassignments and changes of dynamic broker settings.
 //! 4. The final phase restores the default machine, and removes quotas, throttles and dynamic connection limits.
 //!    Liveness properties are therefore never violated only because the cluster is slow.
 //!
-//! Not generated: a limited heap, and a `max.connections` that is too low for a healthy cluster. Such a limit would
-//! also block the admin tool that must remove it.
+//! This profile never limits the heap, and never sets `max.connections` too low for a healthy cluster. Such a
+//! connection limit would also block the admin tool that must remove the limit.
 
 mod faults;
 mod machines;
@@ -60,8 +60,9 @@ pub(super) const KINDS: [(FaultKind, u32); 14] = [
     (FaultKind::SlowDisk, 1),
 ];
 
-/// Returns whether the profile `load` injects this kind of fault only by changing a machine. The general faults of
-/// these kinds multiply the cost of work by up to 1,000. On a small machine, such work would outlast the run.
+/// Returns whether the fault profile `load` injects this kind of fault only by changing a broker's hardware. Other
+/// profiles inject these kinds by making CPU or disk operations up to 1,000 times slower. On the slow hardware of
+/// `load`, such operations would outlast the run.
 pub(super) fn changes_machine(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::SlowCpu | FaultKind::SlowDisk)
 }
@@ -71,8 +72,8 @@ pub(super) fn window(draws: &Draws) -> Micros {
     millis(Part::Plan.draw(draws, 0).between(0, 10_000, 20_000))
 }
 
-/// Adds the machines, the traffic peaks and the faults of the profile `load` to a generated scenario. Returns the kinds
-/// of the added faults.
+/// Adds the broker hardware, the traffic peaks and the faults of `--profile load` to a generated scenario. Returns the
+/// kinds of the added faults.
 pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) -> BTreeSet<FaultKind> {
     let machine = machines::small(Part::Machine.draw(draws, 0));
     plan.planned.insert(0, (Micros::ZERO, machines::step(None, &machine)));

@@ -10,8 +10,8 @@ use crate::scenario::cluster::Cluster;
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 
-/// The most bytes that one fetch returns for a partition. It is small so that a replication throttle spreads a copy
-/// over several fetches, and so that one fetch above a quota causes a throttle time of only a few seconds.
+/// The most bytes that one fetch returns for a partition. The value is small so that a throttled replica needs several
+/// fetches to catch up, and so that one fetch above a quota causes a throttle time of only a few seconds.
 const FETCH_BYTES: u32 = 4_000;
 
 /// Adapts a generated cluster to the fault profile `load`.
@@ -20,7 +20,7 @@ pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut C
     vary_brokers(Part::Brokers.draw(draws, 0), era, cluster, shape);
     let topics = cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name));
     for (index, (_, spec)) in topics.enumerate() {
-        // The segments of other profiles are smaller than a batch of a traffic peak, which a broker would reject.
+        // Other fault profiles set `segment.bytes` below the batch size of a traffic peak. Brokers reject such batches.
         spec.settings.0.retain(|(name, _)| name != "segment.bytes");
         if Part::Topic.draw(draws, index).one_in(0, 2) {
             set(&mut spec.settings, log::SEGMENT_BYTES, 10_000);
