@@ -16,6 +16,7 @@ use clap::Args;
 use kafka::config::{self, ConfigKind, Definition};
 use kafka::era::Era;
 use kafka::time::Micros;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -92,6 +93,39 @@ pub struct Perf {
     /// Has no effect: the test connects to no real cluster.
     #[arg(long, alias = "broker-list", value_name = "HOST:PORT", help_heading = KAFKA)]
     bootstrap_server: Option<String>,
+    /// Sets the consumer's `max.partition.fetch.bytes`.
+    #[arg(long, value_name = "BYTES", requires = "consumer", help_heading = KAFKA)]
+    fetch_size: Option<String>,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    print_metrics: bool,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    reporting_interval: Option<String>,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    show_detailed_stats: bool,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    hide_header: bool,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    timeout: Option<String>,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    threads: Option<String>,
+    /// Has no effect.
+    #[arg(long, hide = true)]
+    group: Option<String>,
+    /// Is refused.
+    #[arg(long, hide = true)]
+    payload_file: Option<String>,
+    /// Is refused.
+    #[arg(long, hide = true)]
+    warmup_records: Option<String>,
+    /// Is refused.
+    #[arg(long, hide = true)]
+    transactional_id: Option<String>,
 
     /// The Kafka release of brokers and clients. [default: the newest]
     #[arg(long, help_heading = CLUSTER)]
@@ -236,7 +270,7 @@ const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 17] = [
         "page-cache",
         |perf| perf.page_cache.as_ref(),
         |test, text| {
-            let size = ByteSize::parse(text)?.0;
+            let size = quantity::<ByteSize>(text)?.0;
             test.machine.page_cache = size;
             (1_000_000..=100_000_000_000_000)
                 .contains(&size)
@@ -261,8 +295,14 @@ const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 17] = [
     ),
 ];
 
+/// Parses a plain number, or a number with a unit, as the `machines` step does.
+fn quantity<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    let value = text.parse::<u64>().map_or_else(|_| json!(text), |number| json!(number));
+    serde_json::from_value(value).map_err(|error| error.to_string())
+}
+
 fn bandwidth(text: &str) -> Result<u64, String> {
-    let rate = Bandwidth::parse(text)?.0;
+    let rate = quantity::<Bandwidth>(text)?.0;
     (100_000..=1_000_000_000_000)
         .contains(&rate)
         .then_some(rate)
@@ -336,6 +376,27 @@ impl Perf {
 
     /// Returns the test that the options describe. A number of brokers or replicas that is not given is 0.
     fn base_test(&self) -> Result<Test, Problem> {
+        for (given, name, help) in [
+            (
+                &self.payload_file,
+                "payload-file",
+                "use `--record-size`: values consist of random capital letters",
+            ),
+            (
+                &self.warmup_records,
+                "warmup-records",
+                "remove it: the model has no JIT compilation to warm up",
+            ),
+            (
+                &self.transactional_id,
+                "transactional-id",
+                "remove it: the test does not simulate transactions",
+            ),
+        ] {
+            if given.is_some() {
+                return Err(Problem::new(format!("`trial perf` does not support `--{name}`")).help(help));
+            }
+        }
         let settings = |file: &Option<PathBuf>, own: &[Given], is_tested: bool| {
             let mut all = Vec::new();
             for file in file.iter().chain(self.command_config.iter().filter(|_| is_tested)) {
@@ -366,6 +427,8 @@ impl Perf {
             client_cores: 2,
             client_cpu_speed: CpuSpeed::REFERENCE,
         };
+        let fetch_size = self.fetch_size.clone().map(|size| ("max.partition.fetch.bytes".to_owned(), size));
+        test.consumer_settings.extend(fetch_size);
         for (name, given, _) in OPTIONS {
             given(self).map_or(Ok(()), |value| set(&mut test, name, value))?;
         }
@@ -398,7 +461,37 @@ impl Perf {
     /// Returns a sentence for each option or setting that has no effect.
     fn warnings(&self, tests: &[ValidTest]) -> BTreeSet<String> {
         let has_quota = |name: &str| self.quota.iter().any(|(given, _)| given == name);
+        let has_broker_setting = |name: &str| {
+            tests.iter().flat_map(|valid| &valid.test.broker_settings).any(|(given, _)| given == name)
+        };
         let ignored = [
+            (
+                has_broker_setting("num.partitions"),
+                "`num.partitions` has no effect on the test's topic: use `--partitions`",
+            ),
+            (
+                has_broker_setting("default.replication.factor"),
+                "`default.replication.factor` has no effect on the test's topic: use `--replication-factor`",
+            ),
+            (
+                self.print_metrics,
+                "`--print-metrics` has no effect: the test does not print the client's metrics",
+            ),
+            (
+                self.reporting_interval.is_some(),
+                "`--reporting-interval` has no effect: the test prints one summary",
+            ),
+            (self.show_detailed_stats, "`--show-detailed-stats` has no effect: the test prints one summary"),
+            (
+                self.hide_header,
+                "`--hide-header` has no effect: for output without a header, use `--format json`",
+            ),
+            (
+                self.timeout.is_some(),
+                "`--timeout` has no effect: the test stops after 10 minutes without progress",
+            ),
+            (self.threads.is_some(), "`--threads` has no effect: the consumer has one thread"),
+            (self.group.is_some(), "`--group` has no effect: the consumer is the only member of a new group"),
             (
                 !self.consumer && has_quota("consumer_byte_rate"),
                 "`consumer_byte_rate` has no effect without `--consumer`",

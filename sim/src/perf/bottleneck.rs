@@ -4,7 +4,11 @@
 //! 2. Otherwise the limit is the busiest resource that is saturated. Hardware is examined before thread pools, because
 //!    a thread that waits for a core or for the disk also counts as busy.
 //! 3. If nothing is saturated, the client waits for responses. The limit is then the largest part of that wait.
+//!
+//! Many rejected batches are named before all of these. Compression or `buffer.memory` is named in place of a limit
+//! that it causes.
 
+use super::costs::compression_cost;
 use super::network_thread::Connection;
 use super::setup::ValidTest;
 use crate::load::{PoolUsage, ResourceUsage, Usage};
@@ -30,6 +34,10 @@ pub enum Limit {
     RoundTrips,
     OneRequestAtATime,
     ClientWaits,
+    RejectedBatches,
+    Buffer,
+    ProducerCompression,
+    LeaderCompression,
 }
 
 impl Limit {
@@ -48,6 +56,10 @@ impl Limit {
             Limit::RoundTrips => "round trips",
             Limit::OneRequestAtATime => "one request at a time",
             Limit::ClientWaits => "waiting in the client",
+            Limit::RejectedBatches => "rejected batches",
+            Limit::Buffer => "buffer.memory",
+            Limit::ProducerCompression => "compression in the producer",
+            Limit::LeaderCompression => "compression in the leader",
         }
     }
 
@@ -55,6 +67,12 @@ impl Limit {
     fn advice(self, is_consumer: bool) -> &'static str {
         match (self, is_consumer) {
             (Limit::Throughput, _) => "With `--throughput -1`, the test finds the highest rate.",
+            (Limit::RejectedBatches, _) => "Keep `batch.size` below the broker's limit, or raise that limit.",
+            (Limit::Buffer, _) => "A higher `buffer.memory` helps.",
+            (Limit::ProducerCompression, _) => "A cheaper `compression.type` or more producers help.",
+            (Limit::LeaderCompression, _) => {
+                "With `compression.type=producer` on the topic, the leader does not compress."
+            }
             (Limit::Quota, _) => "Only a higher quota helps, or leaders on more brokers.",
             (Limit::ClientCpu, false) => {
                 "More producers help, and so do larger batches or cheaper compression."
@@ -115,6 +133,8 @@ pub(super) struct ClientLoad {
     pub network: Micros,
     /// The time for which the application slept to keep to `--throughput`.
     pub slept: Micros,
+    /// The time for which `send()` blocked.
+    pub blocked: Micros,
     pub connections: Vec<ConnectionLoad>,
 }
 
@@ -193,6 +213,17 @@ impl Evidence {
     pub(super) fn total(&self, of: fn(&Connection) -> u64) -> u64 {
         self.connections().map(|connection| of(&connection.seen_by_client)).sum()
     }
+
+    /// Returns a sentence about the batches that were rejected as too large, if there are any.
+    pub(super) fn rejections(&self) -> Option<String> {
+        let (rejected, all) = (self.total(|of| of.rejected_batches), self.total(|of| of.batches));
+        (rejected > 0).then(|| {
+            format!(
+                "The brokers rejected {rejected} of {all} batches as too large (`message.max.bytes`, or the topic's \
+                 `max.message.bytes`). From Kafka 0.11 on, the producer splits such a batch and retries."
+            )
+        })
+    }
 }
 
 /// A possible limit, its utilization in percent, and the sentence that reports it.
@@ -204,11 +235,68 @@ pub(super) fn diagnose(valid: &ValidTest, evidence: &Evidence) -> Bottleneck {
         let busiest = candidates.into_iter().rev().max_by_key(|(_, utilization, _)| *utilization);
         busiest.filter(|(_, utilization, _)| *utilization >= SATURATED).map(|(limit, _, text)| (limit, text))
     };
-    let (limit, text) = rate_limit(evidence)
+    let rejected = percent(evidence.total(|of| of.rejected_bytes), evidence.total(|of| of.bytes));
+    let (limit, text) = evidence
+        .rejections()
+        .filter(|_| rejected >= SIGNIFICANT)
+        .map(|text| (Limit::RejectedBatches, text))
+        .or_else(|| rate_limit(evidence))
         .or_else(|| saturated(hardware(valid, evidence)))
         .or_else(|| saturated(thread_pools(evidence)))
         .unwrap_or_else(|| longest_wait(valid, evidence));
+    let cause = compression(valid, evidence, limit, &text).or_else(|| small_buffer(valid, evidence, limit));
+    let (limit, text) = cause.unwrap_or((limit, text));
     Bottleneck { limit, evidence: text, advice: limit.advice(evidence.is_of_consumer) }
+}
+
+/// Names compression if it takes at least half of the CPU time behind `limit`, which `text` describes.
+fn compression(valid: &ValidTest, evidence: &Evidence, limit: Limit, text: &str) -> Option<(Limit, String)> {
+    let test = &valid.test;
+    let (cause, whose, cost, cpu_time): (_, _, _, u64) = match limit {
+        _ if evidence.is_of_consumer => return None,
+        Limit::ClientCpu => {
+            let busy = |of: &ClientLoad| match test.client_cores {
+                1 => of.application.0 + of.network.0,
+                _ => of.application.0.max(of.network.0),
+            };
+            let cost = compression_cost(test.record_size, valid.producer.compression, test.client_cpu_speed);
+            (Limit::ProducerCompression, "that time", cost, evidence.clients.iter().map(busy).sum())
+        }
+        Limit::Cores | Limit::Handlers | Limit::OneRequestAtATime | Limit::RoundTrips => {
+            let cost = compression_cost(test.record_size, valid.recompression?, test.cpu_speed);
+            let cpu_time = evidence.brokers.iter().map(|of| of.cpu_time.0).sum();
+            (Limit::LeaderCompression, "the brokers' CPU time", cost, cpu_time)
+        }
+        _ => return None,
+    };
+    let compressing = Micros(cost.saturating_mul(test.records) / 1000);
+    let share = percent(compressing.0, cpu_time);
+    // With a long network latency, compression can be most of the CPU time and still a small part of the test.
+    (share >= 50 && evidence.share(compressing) >= 50)
+        .then(|| (cause, format!("{text} Compression takes {share}% of {whose}.")))
+}
+
+/// Names `buffer.memory` if `send()` blocks because the buffer holds too few batches. Any other limit also fills the
+/// buffer, so blocking alone is no evidence.
+fn small_buffer(valid: &ValidTest, evidence: &Evidence, limit: Limit) -> Option<(Limit, String)> {
+    let batch = u64::from(valid.producer.batch_size).max(valid.stored_record_size());
+    let batches = valid.producer.buffer_memory? / batch;
+    let has_no_spare_batch = batches <= valid.test.partitions;
+    let is_too_small = match limit {
+        Limit::RoundTrips | Limit::ClientWaits => {
+            has_no_spare_batch || batches < valid.producer.max_in_flight as u64
+        }
+        Limit::OneRequestAtATime | Limit::Replication => batches <= 1,
+        _ => false,
+    };
+    let blocked = evidence.clients.iter().map(|client| evidence.share(client.blocked)).max()?;
+    (is_too_small && blocked >= SIGNIFICANT).then(|| {
+        let plural = if batches == 1 { "" } else { "es" };
+        let text = format!(
+            "The buffer holds only {batches} batch{plural}, and `send()` blocks for {blocked}% of the test."
+        );
+        (Limit::Buffer, text)
+    })
 }
 
 fn rate_limit(evidence: &Evidence) -> Option<(Limit, String)> {

@@ -47,6 +47,11 @@ fn codec(compression: CompressionType) -> (u64, u64) {
     }
 }
 
+/// Returns the nanoseconds needed to compress one record.
+pub(super) fn compression_cost(record_size: u64, compression: CompressionType, speed: CpuSpeed) -> u64 {
+    speed.time(codec(compression).0 * record_size / 1000)
+}
+
 /// The CPU time that a client needs, in nanoseconds.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct ClientCosts {
@@ -70,14 +75,14 @@ impl ClientCosts {
 }
 
 /// Returns a broker's costs: those of scenarios, plus compression. The leader decompresses each batch to validate it.
-/// If the topic has a `compression.type` other than the producer's, the leader also compresses the batch again.
+/// With a `recompression`, the leader also compresses the batch again.
 pub(super) fn broker_costs(
     record_size: u64,
     of_producer: CompressionType,
-    of_topic: Option<CompressionType>,
+    recompression: Option<CompressionType>,
     speed: CpuSpeed,
 ) -> Costs {
-    let recompress = of_topic.filter(|own| *own != of_producer).map_or(0, |own| codec(own).0);
+    let recompress = recompression.map_or(0, |own| codec(own).0);
     let default = Costs::default();
     let mut produce_handler = speed.cost(default.produce_handler);
     produce_handler.record += speed.time((codec(of_producer).1 + recompress) * record_size / 1000);

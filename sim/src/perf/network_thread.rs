@@ -8,6 +8,7 @@ use super::cpu::{Cpu, Thread};
 use crate::disk::blank;
 use crate::load::Size;
 use kafka::command::Delivery;
+use kafka::error::KafkaError;
 use kafka::ids::{CallId, NodeId};
 use kafka::log::batch::RecordSet;
 use kafka::log::records::seal;
@@ -31,6 +32,10 @@ pub(super) struct Connection {
     pub batches: u64,
     /// The size of those batches in bytes.
     pub bytes: u64,
+    /// The number of those batches that the broker rejected as too large.
+    pub rejected_batches: u64,
+    /// The size of the rejected batches in bytes.
+    pub rejected_bytes: u64,
     /// The time during which at least one request was in flight.
     pub busy: Micros,
     /// The sum of the times from a request to its response.
@@ -47,6 +52,16 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    /// Returns the number of batches, without those that were rejected as too large.
+    pub fn accepted_batches(&self) -> u64 {
+        self.batches - self.rejected_batches
+    }
+
+    /// Returns the size of the batches, without those that were rejected as too large.
+    pub fn accepted_bytes(&self) -> u64 {
+        self.bytes - self.rejected_bytes
+    }
+
     /// Adds the time since the last change of `in_flight` to the totals.
     fn account(&mut self, now: Time) {
         let elapsed = now.since(std::mem::replace(&mut self.changed_at, now)).0;
@@ -56,10 +71,12 @@ impl Connection {
 }
 
 /// A Produce or Fetch request in flight.
-#[derive(Copy, Clone, Debug)]
+#[derive(Clone, Debug)]
 struct InFlight {
     broker: NodeId,
     bytes: u64,
+    /// The size of each batch of a Produce request, in request order.
+    batch_sizes: Vec<u64>,
     /// Whether the Kafka client waits for the response. False with `acks=0`.
     is_awaited: bool,
 }
@@ -126,6 +143,17 @@ impl NetworkThread {
                 let until = now + response.throttle_time();
                 connection.throttled.0 += until.since(connection.throttled_until.max(now)).0;
                 connection.throttled_until = connection.throttled_until.max(until);
+                if let Response::Produce(produce) = response {
+                    for (outcome, size) in produce.partitions.iter().zip(&request.batch_sizes) {
+                        if matches!(
+                            outcome.result,
+                            Err(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge)
+                        ) {
+                            connection.rejected_batches += 1;
+                            connection.rejected_bytes += size;
+                        }
+                    }
+                }
                 if let Response::Fetch(fetch) = response {
                     for batch in fetch.partitions.iter().flat_map(|partition| &partition.records) {
                         connection.batches += 1;
@@ -217,11 +245,12 @@ impl NetworkThread {
             connection.in_flight_bytes += bytes;
             // With `acks=0`, the broker's empty response tells this thread that the socket buffers have room again.
             let is_awaited = std::mem::replace(expects_answer, true);
-            self.in_flight.insert(*call, InFlight { broker: *to, bytes, is_awaited });
+            let mut batch_sizes = Vec::new();
             if let Request::Produce(produce) = request {
                 for (_, records) in &mut produce.partitions {
                     connection.batches += 1;
                     connection.bytes += records.size();
+                    batch_sizes.push(records.size());
                     self.log_memory += MEMORY_PER_BATCH * records.entries().len() as u64;
                     if let RecordSet::Batch(batch) = records
                         && let Some(zeros) = blank(batch.records.len()).filter(|_| self.blanks_records)
@@ -232,6 +261,7 @@ impl NetworkThread {
                     }
                 }
             }
+            self.in_flight.insert(*call, InFlight { broker: *to, bytes, batch_sizes, is_awaited });
         }
         env.effects.push(effect);
     }

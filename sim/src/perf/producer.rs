@@ -77,6 +77,8 @@ pub(super) struct ProducerTool {
     is_finished: bool,
     /// The time for which the application has slept to keep to `--throughput`.
     pub slept: Micros,
+    /// The time for which `send()` has blocked.
+    pub blocked: Micros,
     pub acknowledged: u64,
     pub failed: BTreeMap<ClientError, u64>,
     pub latencies: Latencies,
@@ -108,6 +110,7 @@ impl ProducerTool {
             is_closing: false,
             is_finished: false,
             slept: Micros::ZERO,
+            blocked: Micros::ZERO,
             acknowledged: 0,
             failed: BTreeMap::new(),
             latencies: Latencies::default(),
@@ -119,12 +122,14 @@ impl ProducerTool {
         self.acknowledged + self.failed.values().sum::<u64>()
     }
 
+    fn is_blocked(&self) -> bool {
+        self.producer.is_blocked() || self.generated - self.completed() >= self.workload.max_unsent
+    }
+
     /// Lets the application thread generate the next records, unless it is blocked, asleep or finished.
     fn generate(&mut self, now: Time) {
         let left = self.workload.records - self.generated;
-        let is_blocked =
-            self.producer.is_blocked() || self.generated - self.completed() >= self.workload.max_unsent;
-        if self.generating.is_some() || left == 0 || is_blocked || now < self.sleeps_until {
+        if self.generating.is_some() || left == 0 || self.is_blocked() || now < self.sleeps_until {
             return;
         }
         let mut count = (SLICE / self.record_cost).clamp(1, left);
@@ -226,6 +231,9 @@ impl Node for ProducerTool {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         if self.is_finished {
             return;
+        }
+        if self.is_blocked() {
+            self.blocked = self.blocked + env.now.since(self.cpu.now);
         }
         self.cpu.advance(env.now);
         self.network.receive(input, env.now);

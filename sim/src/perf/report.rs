@@ -1,6 +1,7 @@
 //! The output of `trial perf`: the summary lines of Kafka's tools, the bottleneck, and the table and chart of a sweep.
 
-use super::bottleneck::{BrokerLoad, ClientLoad};
+use super::bottleneck::{BrokerLoad, ClientLoad, Limit};
+use super::network_thread::Connection;
 use super::restart::Restarts;
 use super::run::{Report, STALL_TIMEOUT};
 use super::setup::Test;
@@ -8,6 +9,7 @@ use crate::scenario::words::{Bandwidth, ByteSize, Span};
 use crate::trace::layout::{page, table, wrapped};
 use kafka::time::{Micros, Timestamp};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The sentence that ends every output.
 const DISCLAIMER: &str = "These numbers come from a model, not from a real cluster. Use them to compare \
@@ -134,10 +136,41 @@ impl Report {
         )
     }
 
+    /// Returns the warnings about the result.
+    fn warnings(&self, test: &Test) -> Vec<String> {
+        let is_named = self.bottleneck.as_ref().is_some_and(|named| named.limit == Limit::RejectedBatches);
+        let rejections = self.evidence.rejections().filter(|_| !is_named);
+        [rejections, self.quota_warning(test), self.page_cache_warning(test)].into_iter().flatten().collect()
+    }
+
+    /// Returns a warning if a client was faster than its quota, which only a short test allows.
+    fn quota_warning(&self, test: &Test) -> Option<String> {
+        let name = if test.is_consumer { "consumer_byte_rate" } else { "producer_byte_rate" };
+        let quota: f64 = test.quotas.iter().rfind(|(given, _)| given == name)?.1.parse().ok()?;
+        // Each broker enforces the quota for each client id.
+        let shares_id = test.producer_settings.iter().any(|(given, _)| given == "client.id");
+        let mut bytes: BTreeMap<_, u64> = BTreeMap::new();
+        for client in &self.evidence.clients {
+            for connection in &client.connections {
+                let id = (!shares_id).then_some(&client.name);
+                *bytes.entry((id, &connection.broker)).or_default() += connection.seen_by_client.bytes;
+            }
+        }
+        let ((_, broker), most) = bytes.into_iter().max_by_key(|(_, bytes)| *bytes)?;
+        let rate = most as f64 / seconds(self.evidence.elapsed);
+        (rate > quota * 1.05).then(|| {
+            format!(
+                "The quota does not allow this rate in the long run: {broker} served a client at {rate:.0} bytes per \
+                 second, and `{name}` is {quota}. A broker averages the rate over about ten seconds by default, so a \
+                 new client can send or fetch that much at once. Use more records."
+            )
+        })
+    }
+
     /// Returns a warning if the test was faster than a disk, which only the page cache allows.
     fn page_cache_warning(&self, test: &Test) -> Option<String> {
         let broker = self.evidence.brokers.iter().max_by_key(|broker| broker.dirty_bytes)?;
-        let bytes = self.evidence.total(|connection| connection.bytes) * test.replication_factor;
+        let bytes = self.evidence.total(Connection::accepted_bytes) * test.replication_factor;
         let brokers = test.brokers.min(test.partitions * test.replication_factor);
         let rate = bytes as f64 / brokers as f64 / seconds(self.elapsed);
         (!test.is_consumer && rate > test.machine.disk as f64 * 1.1).then(|| {
@@ -201,18 +234,23 @@ impl Report {
         if let Some(bottleneck) = &self.bottleneck {
             let (name, evidence, advice) = (bottleneck.limit.name(), &bottleneck.evidence, bottleneck.advice);
             text += &paragraph(&format!("Bottleneck: {name}. {evidence} {advice}"));
-            text.extend(self.page_cache_warning(test).map(|warning| paragraph(&warning)));
+            text.extend(self.warnings(test).iter().map(|warning| paragraph(warning)));
             let (requests, batches) =
-                (self.evidence.total(|of| of.requests), self.evidence.total(|of| of.batches));
+                (self.evidence.total(|of| of.requests), self.evidence.total(Connection::accepted_batches));
             text += &paragraph(&format!(
                 "The test took {:.3} s and {}. On average, a request has {:.1} batches, and a batch has {:.1} \
                  records in {} bytes.",
                 seconds(self.elapsed),
                 counted(requests, "request"),
-                batches as f64 / requests as f64,
+                self.evidence.total(|of| of.batches) as f64 / requests as f64,
                 self.records as f64 / batches as f64,
-                self.evidence.total(|of| of.bytes) / batches.max(1),
+                self.evidence.total(Connection::accepted_bytes) / batches.max(1),
             ));
+            if test.is_consumer {
+                text += &paragraph(
+                    "The percentages exclude the time of the rebalance, as `fetch.nMsg.sec` does.",
+                );
+            }
             text += &format!("\n{}\n", self.utilizations());
         }
         text + &paragraph(&heading(test)) + &paragraph(DISCLAIMER)
@@ -259,10 +297,11 @@ impl Report {
             "bottleneck": self.bottleneck.as_ref().map(|bottleneck| {
                 json!({ "name": bottleneck.limit.name(), "evidence": bottleneck.evidence, "advice": bottleneck.advice })
             }),
-            "warnings": Vec::from_iter(self.page_cache_warning(test)),
+            "warnings": self.warnings(test),
             "requests": evidence.total(|of| of.requests),
-            "batches": evidence.total(|of| of.batches),
-            "batch_bytes": evidence.total(|of| of.bytes),
+            "batches": evidence.total(Connection::accepted_batches),
+            "rejected_batches": evidence.total(|of| of.rejected_batches),
+            "batch_bytes": evidence.total(Connection::accepted_bytes),
             "clients": evidence.clients.iter().map(client).collect::<Vec<_>>(),
             "brokers": evidence.brokers.iter().map(broker).collect::<Vec<_>>(),
         });
@@ -354,10 +393,13 @@ pub fn sweep_text(name: &str, rows: &[Row<'_>]) -> String {
              has expired, and so does each start. A start does not include the start of the JVM.",
         );
     }
-    if let Some((value, warning)) =
-        rows.iter().find_map(|row| Some((row.value, row.report.page_cache_warning(row.test)?)))
-    {
-        text += &paragraph(&format!("{name}={value}: {warning}"));
+    for Row { value, test, report } in rows {
+        text.extend(
+            report.warnings(test).iter().map(|warning| paragraph(&format!("{name}={value}: {warning}"))),
+        );
+    }
+    if rows[0].test.is_consumer {
+        text += &paragraph("The rates exclude the time of the rebalance, as `fetch.nMsg.sec` does.");
     }
     text + &paragraph(&format!("The first row is for {}", heading(rows[0].test))) + &paragraph(DISCLAIMER)
 }

@@ -326,6 +326,7 @@ impl<'a> Driver<'a> {
                 application: cpu.used(Thread::Application),
                 network: cpu.used(Thread::Network),
                 slept: producer.map_or(Micros::ZERO, |tool| tool.slept),
+                blocked: producer.map_or(Micros::ZERO, |tool| tool.blocked),
                 connections: connections.collect(),
             }
         };

@@ -16,6 +16,7 @@ use kafka::config::{BrokerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::log::batch::MessageFormat;
+use kafka::log::compression::CompressionType;
 use kafka::time::Micros;
 use serde_json::json;
 
@@ -67,6 +68,8 @@ pub struct ValidTest {
     pub(super) scenario: ValidScenario,
     pub(super) producer: ProducerConfig,
     pub(super) machine: MachineSpec,
+    /// The topic's `compression.type`, if it differs from the producer's.
+    pub(super) recompression: Option<CompressionType>,
     /// Whether the brokers read only the headers of batches, so that the records can be replaced by zeros.
     pub(super) blanks_records: bool,
 }
@@ -97,13 +100,14 @@ impl Test {
         let settings = of_broker(scenario.scenario(), era, "broker-0");
         let defaults = BrokerConfig::new(era, BrokerId(0), &settings).expect(CHECKED).topic_defaults;
         let topic = defaults.with(era, &pairs(&cluster.topics.0[0].1.settings)).expect(CHECKED);
-        let costs = broker_costs(self.record_size, producer.compression, topic.compression, self.cpu_speed);
+        let recompression = topic.compression.filter(|own| *own != producer.compression);
+        let costs = broker_costs(self.record_size, producer.compression, recompression, self.cpu_speed);
         let blanks_records = MessageFormat::of(era) == MessageFormat::V2
             && !topic.cleanup.compact
             && topic.max_timestamp_age().is_none()
-            && topic.compression.is_none_or(|own| own == producer.compression);
+            && recompression.is_none();
         let machine = MachineSpec { costs, ..self.machine.clone() };
-        let valid = ValidTest { test: self, scenario, producer, machine, blanks_records };
+        let valid = ValidTest { test: self, scenario, producer, machine, recompression, blanks_records };
         valid.check_limits()?;
         Ok(valid)
     }
@@ -191,6 +195,13 @@ impl ValidTest {
             return Err(problem.help("raise `--throughput`, or lower `--num-records`"));
         }
         let (size, batch_size) = (self.stored_record_size(), u64::from(self.producer.batch_size));
+        if let Some(buffer) = self.producer.buffer_memory.filter(|buffer| *buffer < batch_size) {
+            let what = format!(
+                "`batch.size` ({batch_size}) is larger than `buffer.memory` ({buffer}), so `send()` would throw an \
+                 exception"
+            );
+            return Err(Problem::new(what).help("raise `buffer.memory`, or lower `batch.size`"));
+        }
         let per_batch = (batch_size / size).max(1);
         let buffered = self.producer.buffer_memory.unwrap_or(u64::MAX) / batch_size.max(size) * per_batch;
         let buffered = buffered.saturating_mul(test.producers).min(test.records);

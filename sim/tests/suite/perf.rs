@@ -65,9 +65,61 @@ fn each_bottleneck_is_named() {
         ("--num-records 5000 --replicas 3", "replication"),
         ("--num-records 5000 --latency 10ms", "round trips"),
         ("--num-records 5000 --record-size 100 --producer-props batch.size=500", "one request at a time"),
+        ("--num-records 500 --producer-props buffer.memory=20000", "buffer.memory"),
+        ("--num-records 500 --producer-props compression.type=gzip", "compression in the producer"),
+        ("--num-records 500 --topic-props compression.type=gzip", "compression in the leader"),
     ] {
         let report = &reports(options)[0];
         assert_eq!(report["bottleneck"]["name"], bottleneck, "{options}: {report}");
+    }
+}
+
+#[test]
+fn a_rate_above_the_quota_gets_a_warning() {
+    for (options, warnings) in [
+        ("--quota producer_byte_rate=1000000", 1),
+        ("--quota producer_byte_rate=1000000 --sweep acks=1,all", 2),
+        ("--quota consumer_byte_rate=1000000 --consumer", 1),
+        ("--quota producer_byte_rate=1000000 --throughput 500", 0),
+    ] {
+        let (_, out, _) = perf(&format!("--num-records 500 {options}"));
+        assert_eq!(out.matches("The quota does not allow").count(), warnings, "{options}: {out}");
+    }
+}
+
+#[test]
+fn rejected_batches_are_named_and_not_counted_as_written() {
+    let report = &reports("--num-records 5000 --producer-props batch.size=2000000")[0];
+    assert_eq!(report["bottleneck"]["name"], "rejected batches", "{report}");
+    assert!((5_000_000.0..5_100_000.0).contains(&number(report, "batch_bytes")), "{report}");
+    assert_eq!(report["warnings"], serde_json::json!([]));
+}
+
+#[test]
+fn options_without_effect_get_a_warning() {
+    let options = "--print-metrics --reporting-interval 5 --show-detailed-stats --hide-header --timeout 9 \
+                   --threads 2 --group g --broker-props num.partitions=10 default.replication.factor=3";
+    let (code, _, errors) = perf(&format!("--num-records 9 {options}"));
+    assert_eq!((code, errors.matches("has no effect").count()), (0, 9), "{errors}");
+}
+
+#[test]
+fn options_with_the_same_meaning_give_the_same_report() {
+    for (one, other) in [
+        ("--fetch-size 20000", "--consumer-props max.partition.fetch.bytes=20000"),
+        ("--disk 10000000 --page-cache 1000000", "--disk 10MB/s --page-cache 1MB"),
+    ] {
+        let of = |options| reports(&format!("--consumer --messages 2000 {options}"));
+        assert_eq!(of(one), of(other));
+        assert_ne!(of(one), of(""));
+    }
+}
+
+#[test]
+fn the_consumer_test_says_that_it_excludes_the_rebalance() {
+    for options in ["", "--sweep cores=1,2"] {
+        let (_, out, _) = perf(&format!("--consumer --messages 100 {options}"));
+        assert!(out.contains("exclude the time of the rebalance"), "{out}");
     }
 }
 
@@ -147,6 +199,10 @@ fn bad_input_gets_one_error() {
         ("--num-records 9 --disk fast", "`fast` is not a valid value for `disk`"),
         ("--num-records 9 --producer.config missing.properties", "missing.properties cannot be read"),
         ("--num-records 9 --producer-props transactional.id=t", "does not simulate transactions"),
+        ("--num-records 9 --producer-props buffer.memory=10000", "is larger than `buffer.memory`"),
+        ("--num-records 9 --payload-file values.txt", "does not support `--payload-file`"),
+        ("--num-records 9 --warmup-records 1", "does not support `--warmup-records`"),
+        ("--num-records 9 --transactional-id t", "does not support `--transactional-id`"),
         ("--num-records 1000000 --throughput 1", "more than 24 simulated hours"),
         ("--num-records 1000000000 --consumer", "more than 2 GB"),
     ] {
