@@ -266,7 +266,7 @@ impl World {
     pub(super) fn check_heap(&mut self, node: NodeId, event: EventId) {
         let heap = self.machine_spec(node).and_then(|spec| spec.heap);
         let Some(note) = heap.and_then(|heap| self.nodes.broker(node)?.exceeds_heap(heap)) else { return };
-        self.apply_effect(node, event, self.nodes.now, Effect::Note(Box::new(Note::Broker(note))));
+        self.take_note(node, event, &Note::Broker(note));
         self.end_process(node, event, LifeEvent::Ended, None);
     }
 
