@@ -33,8 +33,8 @@ pub(super) struct Workload {
     pub payload: Bytes,
     /// The limit on the rate, as a number of records and the time that they take.
     pub rate: Option<(u64, Micros)>,
-    /// With `acks=0`, the number of records that fit into `buffer.memory`. The simulated producer does not know that a
-    /// socket buffer is full, so it would never block.
+    /// The number of unsent records at which the application waits. With `acks=0` this limit replaces `buffer.memory`,
+    /// which the simulated producer frees at once because it does not know when a socket buffer is full.
     pub max_unsent: u64,
 }
 

@@ -79,7 +79,7 @@ pub(super) fn text(note: &BrokerNote) -> Option<String> {
     };
     Some(match note {
         BrokerNote::TimerTaskAdded { partitions, timeout, buckets, .. } => {
-            let place = buckets.first().map_or("it is already due".to_owned(), bucket_text);
+            let place = buckets.first().map_or("its timeout has already passed".to_owned(), bucket_text);
             format!("PARKS {} for {}: {place}", request(partitions), millis(*timeout))
         }
         BrokerNote::TimerTaskMoved { partitions, remaining, bucket } => {

@@ -29,8 +29,8 @@ impl SharedIndex {
         self.upto
     }
 
-    /// Adds an index entry that maps `key` to the first list position that is not indexed yet. The caller must index
-    /// the list's elements in order.
+    /// Adds the next element of a list to this in-memory lookup table, under the search key `key`. The caller must add
+    /// the elements in the order of the list.
     pub fn push(&mut self, key: u32) {
         self.new.push((key, self.upto as u32));
         self.upto += 1;

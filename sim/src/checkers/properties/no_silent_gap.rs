@@ -255,8 +255,8 @@ impl Reader {
         let mut skipped = None;
         let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
         // Search the committed log backwards for a batch that the consumer skipped. The search normally stops at a
-        // batch that the consumer received. After a data loss, a skipped batch may lie between received batches. The
-        // search then continues at least to the lowest offset that was ever lost.
+        // batch that the consumer received. If the partition has lost committed records, new batches have reused their
+        // offsets, so the search continues at least to the lowest reused offset.
         let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
             let batch = &ghost.committed.get(index).expect("the index is below the length").batch;

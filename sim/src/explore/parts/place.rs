@@ -31,9 +31,9 @@ const SCHEDULERS: [Scheduler; 3] = [
         variable: "JOB_COMPLETION_INDEX",
         number: |index, _| index.saturating_add(1),
     },
-    // Slurm task n runs part n, and task 0 runs the last part. This works whether the job array's task ids start at 0
-    // or at 1. Counting from the array's lowest task id would fail for a resubmitted task. Such a task belongs to a new
-    // array with a different lowest id.
+    // A search for bugs is split into parts, which are numbered from 1. Slurm task n runs part n, and task 0 runs the
+    // last part, so the job array's task ids may start at 0 or at 1. Counting from the array's lowest task id would
+    // fail for a resubmitted task, which belongs to a new array.
     Scheduler {
         name: "a Slurm job array",
         variable: "SLURM_ARRAY_TASK_ID",

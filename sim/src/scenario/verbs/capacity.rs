@@ -240,7 +240,7 @@ impl Machines {
             let (node, name) = run.find(role, &path)?;
             if run.world.nodes.broker_nodes().all(|(_, broker)| broker != node) {
                 let problem = Problem::new(format!("{name} is not a broker"))
-                    .help("only brokers have a limited machine; separate controllers are always unlimited");
+                    .help("only the CPU, disk and network of a broker can be limited, not those of a separate controller");
                 return Err(Stop::Bad((path, problem)));
             }
             if !nodes.contains(&node) {
