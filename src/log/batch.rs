@@ -175,20 +175,24 @@ impl BatchHeader {
         if self.magic < 2 {
             return message_set::encode_header(self);
         }
+        #[inline(always)]
+        fn put<const N: usize>(bytes: &mut [u8; HEADER_LENGTH], at: usize, field: [u8; N]) {
+            *bytes[at..].first_chunk_mut().expect("the field is inside the header") = field;
+        }
         let mut bytes = [0u8; HEADER_LENGTH];
-        bytes[0..8].copy_from_slice(&self.base_offset.0.to_be_bytes());
-        bytes[8..12].copy_from_slice(&self.batch_length.to_be_bytes());
-        bytes[12..16].copy_from_slice(&self.partition_leader_epoch.0.to_be_bytes());
+        put(&mut bytes, 0, self.base_offset.0.to_be_bytes());
+        put(&mut bytes, 8, self.batch_length.to_be_bytes());
+        put(&mut bytes, 12, self.partition_leader_epoch.0.to_be_bytes());
         bytes[16] = self.magic as u8;
-        bytes[17..21].copy_from_slice(&self.crc.to_be_bytes());
-        bytes[21..23].copy_from_slice(&self.attributes.to_be_bytes());
-        bytes[23..27].copy_from_slice(&self.last_offset_delta.to_be_bytes());
-        bytes[27..35].copy_from_slice(&self.base_timestamp.0.to_be_bytes());
-        bytes[35..43].copy_from_slice(&self.max_timestamp.0.to_be_bytes());
-        bytes[43..51].copy_from_slice(&self.producer_id.to_be_bytes());
-        bytes[51..53].copy_from_slice(&self.producer_epoch.to_be_bytes());
-        bytes[53..57].copy_from_slice(&self.base_sequence.to_be_bytes());
-        bytes[57..61].copy_from_slice(&self.records_count.to_be_bytes());
+        put(&mut bytes, 17, self.crc.to_be_bytes());
+        put(&mut bytes, 21, self.attributes.to_be_bytes());
+        put(&mut bytes, 23, self.last_offset_delta.to_be_bytes());
+        put(&mut bytes, 27, self.base_timestamp.0.to_be_bytes());
+        put(&mut bytes, 35, self.max_timestamp.0.to_be_bytes());
+        put(&mut bytes, 43, self.producer_id.to_be_bytes());
+        put(&mut bytes, 51, self.producer_epoch.to_be_bytes());
+        put(&mut bytes, 53, self.base_sequence.to_be_bytes());
+        put(&mut bytes, 57, self.records_count.to_be_bytes());
         bytes
     }
 
@@ -198,10 +202,9 @@ impl BatchHeader {
             return message_set::decode_header(bytes);
         }
         let bytes: &[u8; HEADER_LENGTH] = bytes.get(..HEADER_LENGTH)?.try_into().ok()?;
+        #[inline(always)]
         fn field<const N: usize>(bytes: &[u8; HEADER_LENGTH], at: usize) -> [u8; N] {
-            let mut out = [0; N];
-            out.copy_from_slice(&bytes[at..at + N]);
-            out
+            *bytes[at..].first_chunk().expect("the field is inside the header")
         }
         Some(BatchHeader {
             base_offset: Offset(i64::from_be_bytes(field(bytes, 0))),
