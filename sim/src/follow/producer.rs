@@ -3,11 +3,11 @@
 use super::tracker::Tracker;
 use super::{Event, Target};
 use crate::checkers::ledger::{Outcome, acks_name};
-use crate::inspect::counted;
 use crate::inspect::segment_file::records;
 use crate::kernel::Pending;
 use crate::net::Packet;
 use crate::trace::entry::Entry;
+use crate::trace::layout::counted;
 use crate::world::World;
 use kafka::command::SendId;
 use kafka::ids::{CallId, ConnectionId, NodeId, TopicPartition};

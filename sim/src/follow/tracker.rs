@@ -4,10 +4,11 @@
 use super::causes::Removal;
 use super::replica::{Observation, Replica, locate};
 use super::{Append, Event, Target};
+use crate::inspect::offsets;
 use crate::inspect::segment_file::{describe, marker, records};
 use crate::inspect::snapshot::fault_time;
-use crate::inspect::{counted, offsets};
 use crate::kernel::changes::LooksAt;
+use crate::trace::layout::counted;
 use crate::world::World;
 use kafka::broker::view::Role;
 use kafka::command::{Delivery, SendId};

@@ -1,9 +1,10 @@
 //! Describes every directory and file of a broker's disk.
 
+use super::offsets;
 use super::segment_file::{SegmentName, batches, marker, partition_of, records};
-use super::{counted, offsets};
 use crate::disk::SimDisk;
 use crate::disk::listing::FileState;
+use crate::trace::layout::counted;
 use crate::world::World;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::checkpoint::read_offsets;

@@ -2,9 +2,10 @@
 //! those of Kafka's `LogSegment.read` and `LogSegment.findOffsetByTimestamp`.
 
 use super::listing::{Directory, File};
+use super::offsets;
 use super::segment_file::{batches, describe, records};
-use super::{counted, offsets};
 use crate::disk::SimDisk;
+use crate::trace::layout::counted;
 use kafka::ids::Offset;
 use kafka::log::batch::RecordBatch;
 use kafka::log::index::{OFFSET_ENTRY, TIME_ENTRY};

@@ -14,11 +14,6 @@ pub(crate) mod lookup;
 pub(crate) mod segment_file;
 pub(crate) mod snapshot;
 
-/// Formats a number with its noun, such as `1 record` or `2 records`.
-pub(crate) fn counted(number: u64, one: &str, several: &str) -> String {
-    format!("{number} {}", if number == 1 { one } else { several })
-}
-
 /// Formats an inclusive range of offsets.
 pub(crate) fn offsets(first: i64, last: i64) -> String {
     if first == last { format!("offset {first}") } else { format!("offsets {first} to {last}") }

@@ -292,7 +292,7 @@ impl<'a> Driver<'a> {
         let retention = (bytes - self.at_last_retention.1) / test.partitions;
         self.at_last_retention = (memory, bytes);
         // A segment must hold the largest request, and Kafka rejects segments below 1 MiB.
-        let smallest = u64::from(self.valid.producer.max_request_size).max(1 << 20).min(1 << 30);
+        let smallest = u64::from(self.valid.producer.max_request_size).clamp(1 << 20, 1 << 30);
         let segment = (retention / 8).clamp(smallest, 1 << 30);
         let settings =
             [("retention.bytes", retention), ("segment.bytes", segment), ("file.delete.delay.ms", 0)];

@@ -149,6 +149,11 @@ pub fn table(rows: &[Vec<String>], flexible: &[usize]) -> String {
     text
 }
 
+/// Formats a number with its noun, such as `1 record` or `2 records`.
+pub(crate) fn counted(number: u64, one: &str, several: &str) -> String {
+    format!("{number} {}", if number == 1 { one } else { several })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,8 +1,8 @@
 //! The lines of a run's output about the threads and the hardware of a broker with hardware limits.
 
 use super::Zoom;
+use super::layout::counted;
 use super::lines::{Scene, Wording, listed, plain};
-use crate::inspect::counted;
 use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::Micros;
 
