@@ -152,7 +152,7 @@ test("a question stops the page until it is answered", async () => {
 
 test("a run with described machines has a chart for each broker, with the extremes of the trace", async () => {
   /** @type {Trace} */
-  const trace = JSON.parse(readFileSync(view("load/handler-threads", "json"), "utf8"));
+  const trace = JSON.parse(readFileSync(view("load/handler-threads", "trace"), "utf8"));
   const points = trace.charts?.metrics.find(({ name }) => name === "RequestQueueSize")?.points["broker-0"]?.map(Number);
   assert(points && Math.max(...points) > 1);
   const page = await open(view("load/handler-threads", "html"));
