@@ -236,6 +236,69 @@ impl KafkaError {
     }
 }
 
+/// Any error code of Kafka's protocol, including the codes that only real clients receive and that [`KafkaError`]
+/// therefore lacks.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ErrorCode(i16);
+
+/// Defines a constant of [`ErrorCode`] for each code that [`KafkaError`] lacks.
+macro_rules! further_codes {
+    ($($(#[$doc:meta])* $name:ident = $code:literal;)*) => {
+        impl ErrorCode {
+            $($(#[$doc])* pub const $name: ErrorCode = ErrorCode($code);)*
+        }
+
+        impl fmt::Debug for ErrorCode {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match (self.known(), self.0) {
+                    (Some(known), _) => known.fmt(f),
+                    $((None, $code) => f.write_str(stringify!($name)),)*
+                    (None, code) => write!(f, "error code {code}"),
+                }
+            }
+        }
+    };
+}
+
+further_codes! {
+    /// The client may not use the topic.
+    TOPIC_AUTHORIZATION_FAILED = 29;
+    /// The client may not send a request that is meant for brokers.
+    CLUSTER_AUTHORIZATION_FAILED = 31;
+    /// The broker's message format does not support the request.
+    UNSUPPORTED_FOR_MESSAGE_FORMAT = 43;
+    /// The request is about security features, which are disabled.
+    SECURITY_DISABLED = 54;
+    /// The group has members.
+    NON_EMPTY_GROUP = 68;
+    /// The group does not exist.
+    GROUP_ID_NOT_FOUND = 69;
+    /// Topic deletion is disabled.
+    TOPIC_DELETION_DISABLED = 73;
+    /// The group is subscribed to the topic, so its offsets cannot be deleted.
+    GROUP_SUBSCRIBED_TO_TOPIC = 86;
+    /// No topic has this id.
+    UNKNOWN_TOPIC_ID = 100;
+}
+
+impl ErrorCode {
+    /// Returns the numeric error code that is sent on the wire.
+    pub fn code(self) -> i16 {
+        self.0
+    }
+
+    /// Returns the [`KafkaError`] with this code, if there is one.
+    pub fn known(self) -> Option<KafkaError> {
+        KafkaError::ALL.iter().copied().find(|error| error.code() == self.0)
+    }
+}
+
+impl From<KafkaError> for ErrorCode {
+    fn from(error: KafkaError) -> ErrorCode {
+        ErrorCode(error.code())
+    }
+}
+
 impl fmt::Display for KafkaError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.newest_name())

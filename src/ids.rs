@@ -240,6 +240,20 @@ impl Topic {
         topic
     }
 
+    /// The maximum length of a topic name (`MAX_NAME_LENGTH`).
+    pub(crate) const MAX_NAME_LENGTH: usize = 249;
+
+    /// Returns whether a topic can have this name.
+    pub fn is_legal_name(name: &str) -> bool {
+        !matches!(name, "" | "." | "..")
+            && name.len() <= Topic::MAX_NAME_LENGTH
+            && name.chars().all(Topic::is_legal_character)
+    }
+
+    pub(crate) fn is_legal_character(letter: char) -> bool {
+        letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
+    }
+
     /// Returns the topic's name as text.
     pub fn name(self) -> &'static str {
         self.0

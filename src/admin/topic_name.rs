@@ -3,10 +3,10 @@
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
+use crate::ids::Topic;
 use crate::log::log_manager::METADATA_TOPIC;
 
-/// The maximum length of a topic name (`MAX_NAME_LENGTH`).
-const MAX_LENGTH: usize = 249;
+const MAX_LENGTH: usize = Topic::MAX_NAME_LENGTH;
 
 /// Whether topic name validation is part of Kafka's `clients` module, as it is from 0.11 on. The wording of the error
 /// messages depends on this.
@@ -15,10 +15,6 @@ const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_
 /// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
 /// and with KRaft.
 const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 2), true)];
-
-fn is_legal(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
-}
 
 /// Validates the name of a new topic. Rejects a name that is invalid or reserved.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
@@ -58,14 +54,14 @@ pub(crate) fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
         } else {
             format!("topic name is illegal, can't be longer than {MAX_LENGTH} characters")
         }
-    } else if !name.chars().all(is_legal) {
+    } else if !name.chars().all(Topic::is_legal_character) {
         if in_clients {
             format!(
                 "Topic name \"{name}\" is illegal, it contains a character other than ASCII alphanumerics, \
                  '.', '_' and '-'"
             )
         } else {
-            let extra_space = if name.chars().any(is_legal) { "" } else { " " };
+            let extra_space = if name.chars().any(Topic::is_legal_character) { "" } else { " " };
             format!(
                 "topic name {name} is illegal, {extra_space}contains a character other than ASCII \
                  alphanumerics, '.', '_' and '-'"

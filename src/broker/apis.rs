@@ -12,7 +12,9 @@ use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
 use crate::ids::NodeId;
 use crate::messages::Request;
+use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsResponse};
+use crate::metadata::features;
 use crate::node::{Effect, Env, ReplyTo};
 
 /// What a handler knows about a request besides its body (`RequestContext`).
@@ -64,6 +66,20 @@ impl Broker {
         }
     }
 
+    fn api_versions(&self) -> ApiVersionsResponse {
+        let (Some(image), Some((_, replayed))) = (self.metadata_image(), self.metadata_log()) else {
+            return ApiVersionsResponse::default();
+        };
+        let supported = features::supported_by(self.data.era.release).into_iter();
+        ApiVersionsResponse {
+            supported_features: supported
+                .map(|it| (it.name, it.min_supported_version..=it.max_supported_version))
+                .collect(),
+            finalized_features: image.features.clone(),
+            finalized_features_epoch: Some(replayed),
+        }
+    }
+
     /// Calls the handler of a request. The handler responds now or in a later step.
     fn handle(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
         let request = match self.data.replicas.client_quotas {
@@ -101,6 +117,7 @@ impl Broker {
                 env.reply(reply_to, data.describe_producers(&request).into());
             }
             (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
+            (Request::ApiVersions(_), _) => env.reply(reply_to, self.api_versions().into()),
 
             // Requests of consumer groups.
             (Request::FindCoordinator(request), _) => data.on_find_coordinator(context, &request, env),

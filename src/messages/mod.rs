@@ -37,6 +37,7 @@ pub mod alter_client_quotas;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
+pub mod api_versions;
 pub mod assign_replicas_to_dirs;
 pub mod begin_quorum_epoch;
 pub mod broker_heartbeat;
@@ -136,24 +137,17 @@ macro_rules! for_controller {
 /// Generates the enums of all Kafka APIs, requests and responses from a list with one line per API. A line gives the
 /// API's Rust module, name, request and response types, and API key. It ends with the component that handles the API,
 /// such as the broker or the controller ([`Route`]).
+///
+/// The second list has *complete forms*: further messages of an API, with the fields that only real clients send.
 macro_rules! apis {
-    ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*) => {
+    (
+        $($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*
+        [complete forms]
+        $($(#[$form_doc:meta])* $form_module:ident: $form:ident($form_request:ident, $form_response:ident) of $api:ident;)*
+    ) => {
         /// The API that a message belongs to.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum ApiKey { $($(#[$doc])* $name,)* }
-
-        /// A request of any API.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum Request { $($(#[$doc])* $name($module::$request),)* }
-
-        /// A response of any API.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum Response {
-            /// A placeholder response for a Produce request with `acks=0`, to which Kafka sends no response. The
-            /// placeholder frees the simulated connection for the next request.
-            None,
-            $($(#[$doc])* $name($module::$response),)*
-        }
 
         impl ApiKey {
             /// All APIs.
@@ -200,10 +194,45 @@ macro_rules! apis {
             }
         }
 
+        impl Response {
+            /// Returns the error, if a controller rejected the whole request.
+            pub(crate) fn controller_error(&self) -> Option<KafkaError> {
+                let error = match self {
+                    Response::None => None,
+                    $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
+                    $(Response::$form(_) => None,)*
+                };
+                error.or_else(|| self.refusal().map(|refusal| refusal.error))
+            }
+        }
+
+        messages! {
+            $($(#[$doc])* $module: $name($request, $response) of $name;)*
+            $($(#[$form_doc])* $form_module: $form($form_request, $form_response) of $api;)*
+        }
+    };
+}
+
+/// Generates [`Request`] and [`Response`] from a list with one line per pair of messages.
+macro_rules! messages {
+    ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) of $api:ident;)*) => {
+        /// A request of any API.
+        #[derive(Clone, PartialEq, Debug)]
+        pub enum Request { $($(#[$doc])* $name($module::$request),)* }
+
+        /// A response of any API.
+        #[derive(Clone, PartialEq, Debug)]
+        pub enum Response {
+            /// A placeholder response for a Produce request with `acks=0`, to which Kafka sends no response. The
+            /// placeholder frees the simulated connection for the next request.
+            None,
+            $($(#[$doc])* $name($module::$response),)*
+        }
+
         impl Request {
             /// Returns the API of the request.
             pub fn api(&self) -> ApiKey {
-                match self { $(Request::$name(_) => ApiKey::$name,)* }
+                match self { $(Request::$name(_) => ApiKey::$api,)* }
             }
 
             /// Drops the fields that this version of the API does not have.
@@ -222,17 +251,8 @@ macro_rules! apis {
             pub fn api(&self) -> Option<ApiKey> {
                 match self {
                     Response::None => None,
-                    $(Response::$name(_) => Some(ApiKey::$name),)*
+                    $(Response::$name(_) => Some(ApiKey::$api),)*
                 }
-            }
-
-            /// Returns the error, if a controller rejected the whole request.
-            pub(crate) fn controller_error(&self) -> Option<KafkaError> {
-                let error = match self {
-                    Response::None => None,
-                    $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
-                };
-                error.or_else(|| self.refusal().map(|refusal| refusal.error))
             }
 
             /// Returns the approximate size of the response on the wire, in bytes.
@@ -253,6 +273,14 @@ macro_rules! apis {
             impl From<$module::$response> for Response {
                 fn from(response: $module::$response) -> Response {
                     Response::$name(response)
+                }
+            }
+            impl TryFrom<Response> for $module::$response {
+                type Error = Response;
+
+                #[inline]
+                fn try_from(response: Response) -> Result<Self, Response> {
+                    if let Response::$name(response) = response { Ok(response) } else { Err(response) }
                 }
             }
         )*
@@ -358,6 +386,23 @@ apis! {
     remove_raft_voter: RemoveRaftVoter(RemoveRaftVoterRequest, RemoveRaftVoterResponse) = 81, RaftAdmin;
     /// Any request to ZooKeeper, or its response. These messages use ZooKeeper's protocol, not Kafka's.
     zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1, Broker;
+
+    // APIs that only real clients use: cluster metadata.
+    /// A client asks which API versions and features a broker supports.
+    api_versions: ApiVersions(ApiVersionsRequest, ApiVersionsResponse) = 18, Broker;
+
+    // APIs that only real clients use: groups.
+
+    // APIs that only real clients use: settings and operators' tools.
+
+    [complete forms]
+    // Records.
+
+    // Topics and cluster metadata.
+
+    // Groups and transactions.
+
+    // Settings and operators' tools.
 }
 
 impl Request {

@@ -76,6 +76,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
     let (other_id, other_epoch) = ((producer.0 + 1, producer.1), (producer.0, producer.1 + 5));
     let assignment = |what, request| (what, Quorum, request, InvalidReplicaAssignment);
     match api {
+        ApiKey::ApiVersions => Vec::new(),
         ApiKey::Produce => vec![
             ("unknown topic", Leader, produce_to("none-0", |_| ()), UnknownTopicOrPartition),
             ("unknown partition", Leader, produce_to("t-1", |_| ()), UnknownTopicOrPartition),
@@ -386,7 +387,10 @@ fn run<N: Node>(
     let mut wrong = Vec::new();
     for api in ApiKey::ALL.iter().filter(|api| !OF_AN_EMPTY_CLUSTER.contains(api)) {
         let cases = cases(*api, facts);
-        assert!(!cases.is_empty() || *api == ApiKey::ZooKeeper, "{api:?} has no case");
+        assert!(
+            !cases.is_empty() || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions),
+            "{api:?} has no case"
+        );
         for (what, to, request, error) in cases {
             assert_eq!(request.api(), *api, "{what}");
             let node = match to {

@@ -1,0 +1,89 @@
+//! The APIs that real clients can use, and how each is translated.
+
+pub(crate) mod api_versions;
+
+use crate::Refusal;
+use crate::context::Context;
+use crate::value::Struct;
+use kafka::era::Release;
+use kafka::messages::{ApiKey, Request, Response};
+use std::ops::RangeInclusive;
+
+/// All APIs that are offered to clients.
+const APIS: &[Api] = &[
+    // Records.
+
+    // Topics and cluster metadata.
+    Api::new(ApiKey::ApiVersions, api_versions::translate),
+    // Groups and transactions.
+
+    // Settings and operators' tools.
+];
+
+/// An API that is offered to clients.
+pub(crate) struct Api {
+    pub key: ApiKey,
+    pub translate: Translate,
+    /// The oldest version that is offered, if it differs from the oldest that the release supports.
+    oldest: Option<i16>,
+}
+
+/// Translates the fields of a request.
+type Translate = fn(&Struct, &mut Context<'_>) -> Result<Translation, Refusal>;
+
+/// Builds the fields of a response from the broker's responses. `None` means that no response is sent.
+pub(crate) type Respond = Box<dyn FnOnce(Vec<Response>, &mut Context<'_>) -> Result<Option<Struct>, Refusal>>;
+
+/// The requests that one request frame stands for, and how their responses become one response.
+pub(crate) struct Translation {
+    pub requests: Vec<Request>,
+    pub respond: Respond,
+}
+
+impl Api {
+    const fn new(key: ApiKey, translate: Translate) -> Api {
+        Api { key, translate, oldest: None }
+    }
+
+    /// Offers the API from this version on, in every release.
+    const fn offered_from(self, oldest: i16) -> Api {
+        Api { oldest: Some(oldest), ..self }
+    }
+}
+
+/// Returns the APIs that a broker of this release offers, with their versions.
+pub(crate) fn offered(release: Release) -> impl Iterator<Item = (&'static Api, RangeInclusive<i16>)> {
+    APIS.iter().filter_map(move |api| {
+        let oldest = api.oldest.unwrap_or_else(|| api.key.oldest_version(release));
+        Some((api, oldest..=api.key.newest_version(release)?))
+    })
+}
+
+impl Translation {
+    /// A response that does not depend on the broker's state.
+    fn immediate(response: Struct) -> Translation {
+        Translation { requests: Vec::new(), respond: Box::new(|_, _| Ok(Some(response))) }
+    }
+
+    /// One request, whose response has the type `R`.
+    fn one<R: TryFrom<Response>>(
+        request: impl Into<Request>,
+        respond: impl FnOnce(R, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        Translation::many(vec![request.into()], |mut responses, context| {
+            respond(responses.remove(0), context)
+        })
+    }
+
+    /// Any number of requests, whose responses have the type `R`.
+    fn many<R: TryFrom<Response>>(
+        requests: Vec<Request>,
+        respond: impl FnOnce(Vec<R>, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        let typed = |response| R::try_from(response).ok().expect("a response has the type of its request");
+        let respond = move |responses: Vec<Response>, context: &mut Context<'_>| {
+            Ok(Some(respond(responses.into_iter().map(typed).collect(), context)))
+        };
+        Translation { requests, respond: Box::new(respond) }
+    }
+}

@@ -1,0 +1,116 @@
+//! The crate's entry point: from a request frame to requests, and from their responses to a response frame.
+
+use crate::apis::{self, Respond, Translation};
+use crate::context::{Address, Cluster, Context, Origin};
+use crate::decode::{Header, Reader};
+use crate::schema::{self, Message};
+use crate::{Refusal, encode};
+use bytes::Bytes;
+use kafka::era::Release;
+use kafka::ids::BrokerId;
+use kafka::messages::api_versions::ApiVersionsRequest;
+use kafka::messages::{ApiKey, Request, Response};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The most groups, topics or other resources in one request, for APIs whose requests are split for the broker.
+pub const MOST_REQUESTS: usize = 10_000;
+
+/// Translates the frames of all connections to one cluster.
+#[derive(Debug)]
+pub struct Translator {
+    cluster: Cluster,
+}
+
+/// A decoded request frame.
+#[non_exhaustive]
+pub struct Call {
+    /// The `client.id` in the request header.
+    pub client_id: Arc<str>,
+    /// The requests to send to the broker in this order, each with its API version. There is at least one.
+    pub requests: Vec<(i16, Request)>,
+    /// What [`Translator::encode`] needs besides the responses.
+    pub pending: Pending,
+}
+
+/// A request whose response frame has not been written yet.
+pub struct Pending {
+    origin: Origin,
+    correlation_id: i32,
+    schema: &'static Message,
+    /// The number of requests that the translation asked for.
+    requests: usize,
+    respond: Respond,
+}
+
+impl Translator {
+    /// Creates the translator of a cluster whose brokers advertise these addresses.
+    pub fn new(addresses: BTreeMap<BrokerId, Address>) -> Translator {
+        let mut cluster = Cluster::default();
+        cluster.addresses = addresses;
+        Translator { cluster }
+    }
+
+    /// Sets whether the process has reached its memory limit. While it has, new records and partitions are refused.
+    pub fn set_memory_full(&mut self, is_full: bool) {
+        self.cluster.is_memory_full = is_full;
+    }
+
+    /// Decodes a request frame, without its size, that a client has sent to `broker`, which runs `release`.
+    ///
+    /// # Errors
+    /// If the frame is malformed, exceeds a limit, or has an API or version that the broker does not offer.
+    pub fn decode(&mut self, broker: BrokerId, release: Release, frame: Bytes) -> Result<Call, Refusal> {
+        let mut reader = Reader::new(frame);
+        let Header { key, version, correlation_id, client_id } =
+            reader.header().map_err(|reason| Refusal::new(format!("the header is malformed: {reason}")))?;
+        let not_offered = || Refusal::new(format!("API key {key} is not offered"));
+        let (api, offered) =
+            apis::offered(release).find(|(api, _)| api.key.key() == key).ok_or_else(not_offered)?;
+        let [request, schema] = schema::of(key).expect("every offered API has a schema");
+        let mut origin = Origin { broker, release, version, client_id: client_id.clone() };
+        let Translation { mut requests, respond } = if offered.contains(&version) {
+            let body = reader.body(request, version)?;
+            (api.translate)(&body, &mut Context::new(origin.clone(), &mut self.cluster))?
+        } else if api.key == ApiKey::ApiVersions {
+            origin.version = 0;
+            apis::api_versions::unsupported_version(&offered)
+        } else {
+            return Err(Refusal::new(format!("{} v{version} is not offered", api.key.name())));
+        };
+        if requests.len() > MOST_REQUESTS {
+            return Err(Refusal::new(format!("{} names more than {MOST_REQUESTS} resources", request.name)));
+        }
+        let version_of = |request: &Request| match request.api() {
+            own if own == api.key => origin.version,
+            other => other.newest_version(release).unwrap_or(0),
+        };
+        let count = requests.len();
+        // A request that the translation answers by itself still needs a broker that responds, so that a paused or
+        // unreachable broker is silent. ApiVersions changes nothing on the broker.
+        if requests.is_empty() {
+            requests.push(ApiVersionsRequest::default().into());
+        }
+        let requests = requests.into_iter().map(|request| (version_of(&request), request)).collect();
+        Ok(Call {
+            client_id,
+            requests,
+            pending: Pending { origin, correlation_id, schema, requests: count, respond },
+        })
+    }
+
+    /// Returns the response frame, with its size, as pieces to write in order. `responses` has one response for each
+    /// request of the call. There are no pieces for a Produce request with `acks=0`.
+    ///
+    /// # Errors
+    /// If Kafka closes the connection instead of responding.
+    pub fn encode(&mut self, pending: Pending, mut responses: Vec<Response>) -> Result<Vec<Bytes>, Refusal> {
+        let Pending { origin, correlation_id, schema, requests, respond } = pending;
+        responses.truncate(requests);
+        let version = origin.version;
+        match respond(responses, &mut Context::new(origin, &mut self.cluster))? {
+            Some(body) => encode::response(schema, version, correlation_id, &body),
+            None => Ok(Vec::new()),
+        }
+    }
+}
