@@ -269,6 +269,8 @@ further_codes! {
     UNSUPPORTED_FOR_MESSAGE_FORMAT = 43;
     /// The request is about security features, which are disabled.
     SECURITY_DISABLED = 54;
+    /// The topic cannot be changed while one of its partitions is being reassigned.
+    REASSIGNMENT_IN_PROGRESS = 60;
     /// The group has members.
     NON_EMPTY_GROUP = 68;
     /// The group does not exist.
@@ -279,6 +281,10 @@ further_codes! {
     GROUP_SUBSCRIBED_TO_TOPIC = 86;
     /// No topic has this id.
     UNKNOWN_TOPIC_ID = 100;
+    /// The request is for a controller's listener but was sent to a broker's, or the reverse (KIP-919).
+    MISMATCHED_ENDPOINT_TYPE = 114;
+    /// The request names an unknown type of listener (KIP-919).
+    UNSUPPORTED_ENDPOINT_TYPE = 115;
 }
 
 impl ErrorCode {

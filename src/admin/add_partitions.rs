@@ -12,6 +12,7 @@
 //!
 //! Left out: `--disable-rack-aware`.
 
+use super::new_topic::check_partition_limit;
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
     Next, Step, assignment, broker_ids, children_of, data_of, exists, failed, found, listed, names, only,
@@ -26,6 +27,7 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{
     BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, ZnodeData, broker_path, topic_path,
 };
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -38,12 +40,14 @@ const ASKS_A_BROKER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::n
 
 /// The state of a running command that adds partitions to a topic.
 #[derive(Clone, Debug)]
-pub(super) struct AddPartitions {
+pub(crate) struct AddPartitions {
     topic: Topic,
     count: i32,
     given: Option<Vec<Vec<BrokerId>>>,
     existing: Arc<BTreeMap<i32, ReplicaAssignment>>,
     stage: Stage,
+    /// If a broker runs the command for a real client's request, the number of partitions in the cluster.
+    cluster_partitions: Option<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -59,7 +63,24 @@ impl AddPartitions {
     /// Creates a command that adds partitions to a topic. `count` is the new total, and `given` optionally lists the
     /// new partitions' replicas.
     pub fn new(topic: Topic, count: i32, given: Option<Vec<Vec<BrokerId>>>) -> AddPartitions {
-        AddPartitions { topic, count, given, existing: Arc::default(), stage: Stage::Begin }
+        AddPartitions {
+            topic,
+            count,
+            given,
+            existing: Arc::default(),
+            stage: Stage::Begin,
+            cluster_partitions: None,
+        }
+    }
+
+    /// Proceeds as a broker does for a real client's request, in a cluster that has `cluster_partitions` partitions.
+    pub fn proceed_for_request(&mut self, outcome: Outcome, cluster_partitions: usize, era: &Era) -> Step {
+        self.cluster_partitions = Some(cluster_partitions);
+        self.proceed(outcome, era)
+    }
+
+    fn asks_a_broker(&self, era: &Era) -> bool {
+        self.cluster_partitions.is_some() || era.release.look_up(ASKS_A_BROKER) == Some(&true)
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -67,16 +88,19 @@ impl AddPartitions {
             Stage::Begin => {
                 self.stage = Stage::Topic;
                 let mark =
-                    asks_a_broker(era).then(|| exists(format!("{DELETE_TOPICS}/{}", self.topic).into()));
+                    self.asks_a_broker(era).then(|| exists(format!("{DELETE_TOPICS}/{}", self.topic).into()));
                 Ok(Next::Ask([data_of(topic_path(self.topic))].into_iter().chain(mark).collect()))
             }
             Stage::Topic => {
                 let mut results = outcome.into_iter();
                 self.existing = results.next().map(assignment).unwrap_or_default();
-                if asks_a_broker(era) {
+                if self.asks_a_broker(era) {
                     self.check_topic(found(results.collect()))?;
                 }
-                self.validate_count(era)?;
+                match self.cluster_partitions {
+                    Some(cluster_partitions) => self.validate_requested_count(cluster_partitions)?,
+                    None => self.validate_count(era)?,
+                }
                 self.stage = Stage::BrokerIds;
                 Ok(Next::Ask(vec![children_of(BROKER_IDS.into())]))
             }
@@ -113,13 +137,29 @@ impl AddPartitions {
             return refuse(KafkaError::InvalidTopic, "The topic is queued for deletion.");
         }
         if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
-            // Kafka returns the error code REASSIGNMENT_IN_PROGRESS here, which the simulator's `KafkaError` does not
-            // have.
-            let topic = self.topic;
-            let message = format!("A partition reassignment is in progress for the topic '{topic}'.");
-            return refuse(KafkaError::InvalidRequest, message);
+            return Err(reassignment_in_progress(self.topic));
         }
         Ok(())
+    }
+
+    fn validate_requested_count(&self, cluster_partitions: usize) -> Result<(), OperatorError> {
+        let (topic, known, wanted) = (self.topic, self.existing.len() as i32, self.count);
+        if known == 0 {
+            return refuse(
+                KafkaError::UnknownTopicOrPartition,
+                format!("The topic '{topic}' does not exist."),
+            );
+        }
+        let message = match wanted.cmp(&known) {
+            Ordering::Greater => return check_partition_limit(cluster_partitions, (wanted - known) as usize),
+            Ordering::Equal => format!("Topic already has {known} partitions."),
+            Ordering::Less => {
+                format!(
+                    "Topic currently has {known} partitions, which is higher than the requested {wanted}."
+                )
+            }
+        };
+        refuse(KafkaError::InvalidPartitions, message)
     }
 
     fn validate_count(&self, era: &Era) -> Result<(), OperatorError> {
@@ -154,7 +194,7 @@ impl AddPartitions {
         let new: BTreeMap<i32, Vec<BrokerId>> = match &self.given {
             Some(lists) => {
                 let alive = brokers.iter().map(|broker| broker.id).collect();
-                if asks_a_broker(era) {
+                if self.asks_a_broker(era) {
                     check_request(lists, self.count - known, &alive)?;
                 }
                 let new = (known..self.count).zip(lists.iter().cloned()).collect();
@@ -261,8 +301,11 @@ fn validate_new_replicas(
     )
 }
 
-fn asks_a_broker(era: &Era) -> bool {
-    era.release.look_up(ASKS_A_BROKER) == Some(&true)
+/// Returns the error for a topic with a reassignment in progress. Kafka's code is REASSIGNMENT_IN_PROGRESS, which
+/// `KafkaError` does not have.
+pub(crate) fn reassignment_in_progress(topic: Topic) -> OperatorError {
+    let message = format!("A partition reassignment is in progress for the topic '{topic}'.");
+    OperatorError::new(KafkaError::InvalidRequest, message)
 }
 
 fn has_own_errors(era: &Era) -> bool {

@@ -54,13 +54,23 @@ impl DeleteTopic {
                     )));
                 }
                 self.stage = Stage::Mark;
-                Ok(Next::Ask(vec![create(format!("{DELETE_TOPICS}/{topic}").into(), ZnodeData::Empty)]))
+                Ok(mark(self.topic))
             }
-            Stage::Mark => match only(outcome) {
-                Ok(_) | Err(ZkError::NodeExists) => Ok(Next::Done),
-                Err(error) => Err(unexpected(error, &format!("{DELETE_TOPICS}/{topic}"))),
-            },
+            Stage::Mark => on_marked(self.topic, outcome),
         }
+    }
+}
+
+/// Returns the operation that marks a topic for deletion.
+pub(crate) fn mark(topic: Topic) -> Next {
+    Next::Ask(vec![create(format!("{DELETE_TOPICS}/{topic}").into(), ZnodeData::Empty)])
+}
+
+/// Handles the result of [`mark`]. It is no error if the topic was already marked.
+pub(crate) fn on_marked(topic: Topic, outcome: Outcome) -> Step {
+    match only(outcome) {
+        Ok(_) | Err(ZkError::NodeExists) => Ok(Next::Done),
+        Err(error) => Err(unexpected(error, &format!("{DELETE_TOPICS}/{topic}"))),
     }
 }
 

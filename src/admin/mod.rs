@@ -13,14 +13,15 @@
 //! Left out: the `--bootstrap-server` mode that other tools gained in ZooKeeper clusters. In that mode a broker makes
 //! the ZooKeeper changes that these tools make directly.
 
-mod add_partitions;
+pub(crate) mod add_partitions;
 mod at_coordinators;
 mod at_leader;
 mod controller_request;
 pub(crate) mod create_topic;
-mod delete_topic;
+pub(crate) mod delete_topic;
 mod elect;
 mod move_replica;
+pub(crate) mod new_topic;
 pub mod placement;
 mod reassign;
 #[cfg(test)]
@@ -28,6 +29,9 @@ mod tests;
 pub(crate) mod tool;
 mod topic_config;
 pub(crate) mod topic_name;
+
+pub use new_topic::MAX_PARTITIONS;
+pub use topic_name::validate as validate_topic_name;
 
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{Command, Delivery, OperatorError};

@@ -30,7 +30,10 @@ pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
 }
 
 /// Rejects an invalid topic name.
-pub(crate) fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
+///
+/// # Errors
+/// INVALID_TOPIC_EXCEPTION, with the message of the release.
+pub fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     let in_clients = era.release.look_up(IN_CLIENTS) == Some(&true);
     let message = if name.is_empty() {
         if in_clients {

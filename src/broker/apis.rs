@@ -8,6 +8,7 @@
 //!    does not compile until it has a handler for both control planes.
 
 use super::Broker;
+use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
 use crate::ids::NodeId;
@@ -118,6 +119,35 @@ impl Broker {
             }
             (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
             (Request::ApiVersions(_), _) => env.reply(reply_to, self.api_versions().into()),
+
+            // Requests of real clients about the cluster and its topics.
+            (Request::CompleteMetadata(request), _) => self.on_complete_metadata(context, request, env),
+            (Request::DescribeCluster(request), _) => {
+                env.reply(reply_to, self.describe_cluster(&request).into())
+            }
+            (Request::DescribeTopicPartitions(request), KRaft(control)) => {
+                let limit = data.config.partition_size_limit;
+                env.reply(
+                    reply_to,
+                    describe_topic_partitions(control.image(), request, limit, &data.era).into(),
+                );
+            }
+            (Request::DescribeTopicPartitions(_), ZooKeeper(_)) => context.close_connection(env),
+            (Request::CompleteCreateTopics(request), ZooKeeper(control)) => {
+                control.create_topics(reply_to, request, data, env);
+            }
+            (Request::CompleteDeleteTopics(request), ZooKeeper(control)) => {
+                control.delete_topics(reply_to, &request, data, env);
+            }
+            (Request::CompleteCreatePartitions(request), ZooKeeper(control)) => {
+                control.create_partitions(reply_to, request, data, env);
+            }
+            (
+                request @ (Request::CompleteCreateTopics(_)
+                | Request::CompleteDeleteTopics(_)
+                | Request::CompleteCreatePartitions(_)),
+                KRaft(control),
+            ) => control.forward(context, request, env),
 
             // Requests of consumer groups.
             (Request::FindCoordinator(request), _) => data.on_find_coordinator(context, &request, env),

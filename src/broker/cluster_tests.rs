@@ -7,6 +7,7 @@ mod kraft;
 mod log_dirs;
 mod refusals;
 mod requests;
+mod topics;
 mod transactions;
 
 use crate::broker::Broker;

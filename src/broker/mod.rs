@@ -15,6 +15,7 @@
 
 mod apis;
 mod client_quotas;
+mod cluster_metadata;
 #[cfg(test)]
 mod cluster_tests;
 pub mod control;

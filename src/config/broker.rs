@@ -108,6 +108,10 @@ pub struct BrokerConfig {
     pub num_partitions: i32,
     /// The broker setting `default.replication.factor`.
     pub default_replication_factor: i16,
+    /// The broker setting `auto.create.topics.enable`.
+    pub auto_create_topics: bool,
+    /// `max.request.partition.size.limit`: the maximum number of partitions in a DescribeTopicPartitions response.
+    pub partition_size_limit: i32,
     /// Whether `replica.selector.class` is RackAwareReplicaSelector (KIP-392).
     pub rack_aware_reads: bool,
     /// The broker setting `group.initial.rebalance.delay.ms`; absent before 0.11 (KIP-134).
@@ -198,6 +202,8 @@ settings! {
         quorum_auto_join: boolean("controller.quorum.auto.join.enable") else false,
         num_partitions: number("num.partitions") else 1,
         default_replication_factor: number("default.replication.factor") else 1,
+        auto_create_topics: boolean("auto.create.topics.enable") else true,
+        partition_size_limit: number("max.request.partition.size.limit") else 2_000,
         rack_aware_reads: by_rack("replica.selector.class") else false,
         group_initial_rebalance_delay: span_if_known("group.initial.rebalance.delay.ms") else None,
         group_min_session_timeout: span("group.min.session.timeout.ms") else Micros::ZERO,
@@ -223,9 +229,10 @@ settings! {
     }
 }
 
-/// The group coordinator reads `offset.metadata.max.bytes`, but the setting has no effect on a simulation: simulated
-/// consumers commit no metadata with their offsets.
-const OFFSET_METADATA: &str = "offset.metadata.max.bytes";
+/// The settings that brokers read, but that affect only real clients. For example, simulated consumers commit no
+/// metadata with their offsets.
+pub(super) const FOR_REAL_CLIENTS: &[&str] =
+    &["auto.create.topics.enable", "max.request.partition.size.limit", "offset.metadata.max.bytes"];
 
 /// The names of the broker settings that affect the simulation.
 pub(super) fn effective() -> impl Iterator<Item = &'static str> {
@@ -240,7 +247,7 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
         .chain(super::transaction::TRANSACTION_SETTINGS)
         .chain(super::topic::TOPIC_DEFAULT_SETTINGS)
         .copied()
-        .filter(|name| *name != OFFSET_METADATA)
+        .filter(|name| !FOR_REAL_CLIENTS.contains(name))
 }
 
 impl BrokerConfig {

@@ -154,6 +154,11 @@ pub fn default_of(kind: ConfigKind, era: &Era, name: &str) -> Option<DefaultValu
     Definition::find(kind, name)?.default_in(era.release)
 }
 
+/// Returns whether a broker setting has an effect on real clients, but none on simulated clients.
+pub fn affects_only_real_clients(name: &str) -> bool {
+    broker::FOR_REAL_CLIENTS.contains(&name)
+}
+
 /// Returns whether the simulation uses the setting for at least one Kafka release.
 pub fn has_an_effect(kind: ConfigKind, name: &str) -> bool {
     match kind {

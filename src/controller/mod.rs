@@ -335,4 +335,9 @@ impl KafkaController {
     pub fn active_epoch(&self) -> Option<ControllerEpoch> {
         self.is_active().then_some(self.context.epoch)
     }
+
+    /// Returns the number of partitions that the controller knows.
+    pub(crate) fn partition_count(&self) -> usize {
+        self.context.assignments.len()
+    }
 }

@@ -1,7 +1,7 @@
 //! CreatePartitions (API key 37): an operator adds partitions to a topic. Any broker accepts the request and forwards
 //! it to the active controller.
 //!
-//! Left out: several topics at once, `validate_only`.
+//! The form for real clients is in [`complete_create_partitions`](super::complete_create_partitions).
 
 use crate::command::OperatorError;
 use crate::era::Release;

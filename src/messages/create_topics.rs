@@ -1,7 +1,7 @@
 //! CreateTopics (API key 19): an operator creates a topic, or a broker creates an internal topic. Any broker accepts
 //! the request and forwards it to the active controller.
 //!
-//! Left out: several topics at once, `validate_only`.
+//! The form for real clients is in [`complete_create_topics`](super::complete_create_topics).
 
 use crate::command::{OperatorError, Placement};
 use crate::era::Release;

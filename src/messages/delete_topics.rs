@@ -1,7 +1,7 @@
 //! DeleteTopics (API key 20): an operator deletes a topic. Any broker accepts the request and forwards it to the active
 //! controller.
 //!
-//! Left out: several topics at once, topics by id.
+//! The form for real clients is in [`complete_delete_topics`](super::complete_delete_topics).
 
 use crate::command::OperatorError;
 use crate::era::Release;

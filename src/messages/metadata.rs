@@ -7,9 +7,8 @@
 //! | response.leader_epoch     | 7 (KIP-320)  | lets a client detect stale metadata                           |
 //! | response.topic_id         | 10 (KIP-516) | distinguishes a topic from an earlier one of the same name    |
 //!
-//! Kafka's response also lists offline replicas from version 5 on (KIP-112). The simulator's response does not.
-//!
-//! Left out: cluster id, authorized operations, automatic topic creation by this request.
+//! The form for real clients, with the cluster id, offline replicas and automatic topic creation, is in
+//! [`complete_metadata`](super::complete_metadata).
 
 use crate::era::Release;
 use crate::error::KafkaError;

@@ -37,18 +37,25 @@ pub mod alter_client_quotas;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
+pub mod api_error;
 pub mod api_versions;
 pub mod assign_replicas_to_dirs;
 pub mod begin_quorum_epoch;
 pub mod broker_heartbeat;
 pub mod broker_registration;
+pub mod complete_create_partitions;
+pub mod complete_create_topics;
+pub mod complete_delete_topics;
+pub mod complete_metadata;
 pub mod controlled_shutdown;
 pub mod controller_registration;
 pub mod create_partitions;
 pub mod create_topics;
 pub mod delete_records;
 pub mod delete_topics;
+pub mod describe_cluster;
 pub mod describe_producers;
+pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod elect_leaders;
 pub mod end_quorum_epoch;
@@ -191,6 +198,13 @@ macro_rules! apis {
                 }
                 let versions = match self { $(ApiKey::$name => $module::VERSIONS,)* };
                 release.look_up(versions).copied()
+            }
+        }
+
+        impl Request {
+            /// Returns whether the request is a complete form, which only real clients send.
+            pub(crate) fn is_complete_form(&self) -> bool {
+                matches!(self, $(Request::$form(_))|*)
             }
         }
 
@@ -390,6 +404,10 @@ apis! {
     // APIs that only real clients use: cluster metadata.
     /// A client asks which API versions and features a broker supports.
     api_versions: ApiVersions(ApiVersionsRequest, ApiVersionsResponse) = 18, Broker;
+    /// An admin client requests the cluster id, the controller and the brokers.
+    describe_cluster: DescribeCluster(DescribeClusterRequest, DescribeClusterResponse) = 60, Broker;
+    /// An admin client requests the state of partitions, one page at a time.
+    describe_topic_partitions: DescribeTopicPartitions(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse) = 75, Broker;
 
     // APIs that only real clients use: groups.
 
@@ -399,6 +417,14 @@ apis! {
     // Records.
 
     // Topics and cluster metadata.
+    /// Metadata with topic ids, automatic topic creation, the cluster id and offline replicas.
+    complete_metadata: CompleteMetadata(CompleteMetadataRequest, CompleteMetadataResponse) of Metadata;
+    /// CreateTopics for several topics.
+    complete_create_topics: CompleteCreateTopics(CompleteCreateTopicsRequest, CompleteCreateTopicsResponse) of CreateTopics;
+    /// DeleteTopics for several topics, by name or by id.
+    complete_delete_topics: CompleteDeleteTopics(CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse) of DeleteTopics;
+    /// CreatePartitions for several topics.
+    complete_create_partitions: CompleteCreatePartitions(CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse) of CreatePartitions;
 
     // Groups and transactions.
 

@@ -12,6 +12,7 @@
 //! | `replication_control`   | leader elections and ISR changes                          |
 //! | `directories`           | the assignment of replicas to log directories             |
 //! | `topic_control`         | admin requests for topics and partitions                  |
+//! | `topic_requests`        | real clients' requests for several topics                 |
 //! | `configuration_control` | topic and broker configurations                           |
 //! | `feature_control`       | feature levels and the bootstrap records                  |
 //! | `registration`          | controller registration and supported features            |
@@ -32,6 +33,7 @@ mod registration;
 mod replication_control;
 pub mod server;
 mod topic_control;
+mod topic_requests;
 
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -305,7 +307,9 @@ impl QuorumController {
         // needs one record, and a new topic needs one additional record.
         let is_oversized = match &request {
             Request::CreateTopics(request) => request.placement.partitions() >= MAX_RECORDS,
-            Request::CreatePartitions(request) => self.adds_too_many(request),
+            Request::CreatePartitions(request) => self.partitions_to_place(request) > MAX_RECORDS,
+            Request::CompleteCreateTopics(request) => self.creates_too_many(request),
+            Request::CompleteCreatePartitions(request) => self.adds_too_many(request),
             _ => false,
         };
         if is_oversized {
@@ -324,6 +328,9 @@ impl QuorumController {
             Request::CreateTopics(request) => self.create_topic(request, env),
             Request::DeleteTopics(request) => self.delete_topic(&request),
             Request::CreatePartitions(request) => self.create_partitions(request, env),
+            Request::CompleteCreateTopics(request) => self.create_topics(request, env),
+            Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
+            Request::CompleteCreatePartitions(request) => self.add_partitions(request, env),
             Request::IncrementalAlterConfigs(request) => self.alter_configs(&request),
             Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),
             Request::ElectLeaders(request) => self.elect_leaders(&request),

@@ -22,7 +22,6 @@ use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
 use crate::node::{Env, Purpose};
-use crate::rules::quorum::oversized_change::MAX_RECORDS;
 
 /// The records to write for a request, or the error that rejects it.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
@@ -42,7 +41,7 @@ impl QuorumController {
         decide(self.new_topic(request, env), |outcome| CreateTopicsResponse { outcome }.into())
     }
 
-    fn new_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Outcome {
+    pub(super) fn new_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Outcome {
         let CreateTopicsRequest { topic, placement, settings } = request;
         topic_name::validate_new(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
@@ -184,11 +183,11 @@ impl QuorumController {
         decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
     }
 
-    /// Returns whether a CreatePartitions request adds too many partitions for one batch of the metadata log.
-    pub(super) fn adds_too_many(&self, request: &CreatePartitionsRequest) -> bool {
+    /// Returns the number of partitions that the controller has to place for a CreatePartitions request.
+    pub(super) fn partitions_to_place(&self, request: &CreatePartitionsRequest) -> usize {
         let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);
-        request.assignment.is_none() && existing.is_ok_and(|has| wanted.saturating_sub(has) > MAX_RECORDS)
+        existing.ok().filter(|_| request.assignment.is_none()).map_or(0, |has| wanted.saturating_sub(has))
     }
 
     pub(super) fn create_partitions(
@@ -199,7 +198,7 @@ impl QuorumController {
         decide(self.more_partitions(request, env), |outcome| CreatePartitionsResponse { outcome }.into())
     }
 
-    fn more_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Outcome {
+    pub(super) fn more_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Outcome {
         let id = self.find(request.topic)?;
         let existing = &self.state.topics[&id].partitions;
         let (current_count, new_count) = (existing.len() as i32, request.count);

@@ -41,6 +41,8 @@ enum To {
     NoReplica,
     /// Broker 2 of a cluster with ZooKeeper.
     ZkBroker,
+    /// Broker 2 of a cluster with KRaft.
+    KRaftBroker,
     /// The controller of a cluster with ZooKeeper.
     ZkController,
     /// The active KRaft controller.
@@ -107,6 +109,14 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("follower", Follower, list_offsets_of(&["t-0"], None), NotLeaderOrFollower),
             ("newer epoch", Leader, list_offsets_of(&["t-0"], Some(9)), UnknownLeaderEpoch),
         ],
+        ApiKey::DescribeCluster => Vec::new(),
+        ApiKey::DescribeTopicPartitions => {
+            let of = |name: &str| describe_topic_partitions::DescribeTopicPartitionsRequest { topics: [name.to_owned()].into(), ..Default::default() }.into();
+            vec![
+                ("unknown topic", KRaftBroker, of("none"), UnknownTopicOrPartition),
+                ("illegal name", KRaftBroker, of("a b"), InvalidTopic),
+            ]
+        }
         ApiKey::Metadata => {
             let request = metadata::MetadataRequest { topics: Some(vec![Topic::new("none")]) };
             vec![("unknown topic", Leader, request.into(), UnknownTopicOrPartition)]
@@ -388,7 +398,8 @@ fn run<N: Node>(
     for api in ApiKey::ALL.iter().filter(|api| !OF_AN_EMPTY_CLUSTER.contains(api)) {
         let cases = cases(*api, facts);
         assert!(
-            !cases.is_empty() || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions),
+            !cases.is_empty()
+                || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions | ApiKey::DescribeCluster),
             "{api:?} has no case"
         );
         for (what, to, request, error) in cases {
@@ -462,6 +473,7 @@ fn clusters_with_kraft_refuse_what_kafka_refuses() {
             (cluster.network.era.clone(), LeaderEpoch(cluster.broker(1).obeyed_controller().0));
         let facts = Facts { era, producer: prepare(&mut cluster.network), broker_epoch, quorum_epoch };
         let wrong = run(&mut cluster.network, &facts, |to| match to {
+            KRaftBroker => Some(2),
             Quorum | Controller => Some(active),
             Standby | Voter => (4..=6).find(|node| *node != active),
             _ => None,

@@ -7,7 +7,7 @@
 //! 3. A replica does not follow a leader that is missing from the cached live brokers. A broker that has just started
 //!    must therefore receive UpdateMetadata before LeaderAndIsr.
 //!
-//! Left out: multiple listeners (a broker has one), automatic creation of requested topics.
+//! Left out: multiple listeners (a broker has one).
 
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
@@ -73,6 +73,21 @@ impl MetadataCache {
     #[inline]
     pub(in crate::broker) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.snapshot.topic_ids.get(&topic).copied()
+    }
+
+    /// Returns the name of each topic that has an id.
+    pub(in crate::broker) fn topic_names(&self) -> BTreeMap<TopicId, Topic> {
+        self.snapshot.topic_ids.iter().map(|(topic, id)| (*id, *topic)).collect()
+    }
+
+    /// Returns the number of partitions of all topics.
+    pub(in crate::broker) fn partition_count(&self) -> usize {
+        self.snapshot.topics.values().map(BTreeMap::len).sum()
+    }
+
+    /// Returns the rack of a live broker, if it has one.
+    pub(in crate::broker) fn rack(&self, broker: BrokerId) -> Option<Arc<str>> {
+        self.snapshot.racks.iter().find(|(known, _)| *known == broker).map(|(_, rack)| rack.clone())
     }
 
     /// Returns the partition count of a topic, if the cache contains the topic.

@@ -27,8 +27,10 @@ pub(crate) fn unsupported_version(offered: &RangeInclusive<i16>) -> Translation 
 }
 
 fn respond(response: ApiVersionsResponse, context: &mut Context<'_>) -> Struct {
-    let mut apis: Vec<Struct> =
-        offered(context.release).map(|(api, range)| versions(api.key, &range)).collect();
+    let is_kraft = response.finalized_features_epoch.is_some();
+    let apis =
+        offered(context.release).filter(|(api, _)| is_kraft || api.key != ApiKey::DescribeTopicPartitions);
+    let mut apis: Vec<Struct> = apis.map(|(api, range)| versions(api.key, &range)).collect();
     apis.sort_by_key(|api| api.i16("ApiKey"));
     let supported = response.supported_features.into_iter();
     let supported = supported

@@ -1,11 +1,14 @@
 //! The APIs that real clients can use, and how each is translated.
 
 pub(crate) mod api_versions;
+mod metadata;
+mod topics;
 
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
 use kafka::era::Release;
+use kafka::messages::api_error::ApiError;
 use kafka::messages::{ApiKey, Request, Response};
 use std::ops::RangeInclusive;
 
@@ -15,6 +18,12 @@ const APIS: &[Api] = &[
 
     // Topics and cluster metadata.
     Api::new(ApiKey::ApiVersions, api_versions::translate),
+    Api::new(ApiKey::Metadata, metadata::metadata),
+    Api::new(ApiKey::DescribeCluster, metadata::describe_cluster),
+    Api::new(ApiKey::DescribeTopicPartitions, metadata::describe_topic_partitions),
+    Api::new(ApiKey::CreateTopics, topics::create_topics),
+    Api::new(ApiKey::DeleteTopics, topics::delete_topics),
+    Api::new(ApiKey::CreatePartitions, topics::create_partitions),
     // Groups and transactions.
 
     // Settings and operators' tools.
@@ -72,6 +81,19 @@ impl Translation {
     ) -> Translation {
         Translation::many(vec![request.into()], |mut responses, context| {
             respond(responses.remove(0), context)
+        })
+    }
+
+    /// One request that a KRaft broker forwards to the controller. The controller can reject the whole request, and the
+    /// forwarding can time out.
+    fn forwarded<R: TryFrom<Response, Error = Response>>(
+        request: impl Into<Request>,
+        respond: impl FnOnce(Result<R, ApiError>, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        Translation::one(request, |response: Response, context| {
+            let refusal =
+                |other: Response| other.refusal().cloned().expect("a response is a result or a refusal");
+            respond(R::try_from(response).map_err(|other| refusal(other).into()), context)
         })
     }
 

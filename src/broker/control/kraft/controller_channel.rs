@@ -40,10 +40,6 @@ struct PendingRequest<T> {
     timeout: Option<Micros>,
 }
 
-/// The result of a request that expired before the controller responded.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Expired;
-
 impl<T> ControllerChannel<T> {
     /// Creates a channel with no pending requests.
     pub fn new(channel: Channel) -> ControllerChannel<T> {
@@ -59,6 +55,11 @@ impl<T> ControllerChannel<T> {
     /// Returns whether no request is pending.
     pub fn is_idle(&self) -> bool {
         self.queue.is_empty()
+    }
+
+    /// Returns the pending requests.
+    pub fn requests(&self) -> impl Iterator<Item = &Request> {
+        self.queue.iter().map(|pending| &pending.request)
     }
 
     /// Queues a request, which is retried until a response arrives or the time `until` is reached.
@@ -126,15 +127,15 @@ impl<T> ControllerChannel<T> {
         Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
     }
 
-    /// Removes the oldest pending request to the controller if it has expired. Returns the `purpose` value that the
-    /// caller queued to identify that request.
-    pub fn pop_expired(&mut self, now: Time) -> Option<(T, Expired)> {
+    /// Removes the oldest pending request to the controller if it has expired. Returns the request, and the `purpose`
+    /// value that the caller queued to identify it.
+    pub fn pop_expired(&mut self, now: Time) -> Option<(T, Request)> {
         if self.expires_at()? > now {
             return None;
         }
         let pending = self.queue.pop_front()?;
         self.in_flight = None;
-        Some((pending.purpose, Expired))
+        Some((pending.purpose, pending.request))
     }
 
     /// Returns the next time at which a request must be sent or expired.

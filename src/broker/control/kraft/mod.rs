@@ -27,10 +27,12 @@ use crate::client::{ClientSettings, NetworkClient};
 use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset};
+use crate::error::KafkaError;
+use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset, Topic};
 use crate::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::messages::broker_registration::BrokerRegistrationRequest;
+use crate::messages::complete_create_topics::{CompleteCreateTopicsRequest, NewTopic};
 use crate::messages::create_topics::CreateTopicsRequest;
 use crate::messages::{Request, Response, Route};
 use crate::metadata::features;
@@ -49,6 +51,7 @@ use controller_channel::ControllerChannel;
 use directories::DirectoryIds;
 use lifecycle::{HeartbeatAction, Lifecycle, Phase};
 use publisher::{Changes, Configs};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The name of the feature flag that enables a producer epoch bump for every transaction (KIP-890).
@@ -245,6 +248,24 @@ impl KRaftControl {
         self.forwarded.enqueue(request, Some(context.reply_to), env.now + FORWARDING_TIMEOUT);
     }
 
+    /// Asks the controller to create the topics that a Metadata request did not find, except those that it is already
+    /// being asked to create.
+    pub(in crate::broker) fn create_automatically(
+        &mut self,
+        mut topics: BTreeMap<Topic, NewTopic>,
+        now: Time,
+    ) {
+        for pending in self.forwarded.requests() {
+            if let Request::CompleteCreateTopics(pending) = pending {
+                topics.retain(|topic, _| !pending.topics.contains_key(topic));
+            }
+        }
+        if !topics.is_empty() {
+            let request = CompleteCreateTopicsRequest { topics, ..CompleteCreateTopicsRequest::default() };
+            self.forwarded.enqueue(request.into(), None, now + FORWARDING_TIMEOUT);
+        }
+    }
+
     /// Handles an event on a control-plane connection.
     pub(in crate::broker) fn on_channel(
         &mut self,
@@ -358,9 +379,17 @@ impl KRaftControl {
             self.lifecycle.next_heartbeat_at =
                 env.now + self.era.rules.heartbeat_retry.wait(self.lifecycle.failures, interval, session);
         }
-        while let Some((client, _)) = self.forwarded.pop_expired(env.now) {
-            if let Some(reply_to) = client {
-                env.push(Effect::HangUp { connection: reply_to.connection });
+        while let Some((client, request)) = self.forwarded.pop_expired(env.now) {
+            match client {
+                Some(reply_to) if request.is_complete_form() => {
+                    env.reply(
+                        reply_to,
+                        request.api().refused(KafkaError::RequestTimedOut, "The request timed out."),
+                    );
+                }
+                // A simulated admin tool retries after a disconnect.
+                Some(reply_to) => env.push(Effect::HangUp { connection: reply_to.connection }),
+                None => {}
             }
         }
     }

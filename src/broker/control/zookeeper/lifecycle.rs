@@ -223,6 +223,8 @@ impl ZooKeeperControl {
             self.apply_control_requests(data, env);
         } else if self.creating_offsets.as_ref().is_some_and(|creating| creating.ticket == ticket) {
             self.on_offsets_topic_outcome(outcome, data, env);
+        } else if self.topic_admin.awaits(ticket) {
+            self.write_topics(outcome, data, env);
         } else if self.claiming.as_ref().is_some_and(|claiming| claiming.ticket == ticket) {
             self.on_producer_ids_outcome(outcome, data, env);
         } else if self.log_dir_events.contains(&ticket) {

@@ -13,6 +13,7 @@
 //! | `log_dir_events`    | notifications of failed log directories                 |
 //! | `shutdown`          | controlled shutdown and exit                            |
 //! | `offsets_topic`     | creation of internal topics                             |
+//! | `topic_admin`       | creation and deletion of topics for real clients        |
 //! | `producer_ids`      | allocation of producer id blocks                        |
 
 pub(in crate::broker) mod isr_writer;
@@ -23,6 +24,7 @@ mod producer_ids;
 mod requests;
 pub mod shutdown;
 pub mod to_controller;
+mod topic_admin;
 pub mod topic_configs;
 
 pub use requests::{CarriedOut, Control};
@@ -48,6 +50,7 @@ use shutdown::Shutdown;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use to_controller::ToController;
+use topic_admin::TopicAdmin;
 use topic_configs::TopicConfigs;
 
 /// The part of a broker that communicates with ZooKeeper and with the controller.
@@ -64,6 +67,7 @@ pub(in crate::broker) struct ZooKeeperControl {
     log_dir_events: Vec<Ticket>,
     shutdown: Option<Shutdown>,
     creating_offsets: Option<Box<TopicCreation>>,
+    topic_admin: TopicAdmin,
     claiming: Option<PendingClaim>,
     /// The AllocateProducerIds requests that this controller has queued, each with its sender. They wait until the
     /// controller has finished claiming the previous block of producer ids in ZooKeeper.
@@ -93,6 +97,7 @@ impl ZooKeeperControl {
             log_dir_events: Vec::new(),
             shutdown: None,
             creating_offsets: None,
+            topic_admin: TopicAdmin::default(),
             claiming: None,
             claimants: VecDeque::new(),
         }
@@ -232,6 +237,7 @@ impl ZooKeeperControl {
             .min(or_never(self.isr_writer.deadline()))
             .min(or_never(self.controller.deadline()))
             .min(or_never(self.to_controller.deadline()))
+            .min(or_never(self.topic_admin.deadline()))
             .min(or_never(self.shutdown.as_ref().and_then(Shutdown::deadline)));
         (earliest != Time::NEVER).then_some(earliest)
     }
@@ -250,6 +256,9 @@ impl ZooKeeperControl {
                 ControlPlaneRequest::InternalTopic(topic) => self.create_internal_topic(topic, data, env),
                 ControlPlaneRequest::ProducerIds => self.request_producer_ids(data, env),
             }
+        }
+        if self.topic_admin.is_waiting() {
+            self.topic_admin.complete(&data.replicas.metadata, env);
         }
         self.to_controller.on_metadata(&data.replicas.metadata);
         if self.to_controller.is_free()

@@ -1,0 +1,79 @@
+//! The checks that both kinds of controller apply to the topics and partitions that a real client wants to create.
+
+use crate::command::{OperatorError, Placement, refuse};
+use crate::config::BrokerConfig;
+use crate::era::{Era, Release};
+use crate::error::KafkaError;
+use crate::ids::BrokerId;
+use crate::messages::complete_create_topics::{CreatedTopic, NewTopic};
+use crate::zookeeper::znode::ReplicaAssignment;
+
+/// The number of partitions up to which real clients may enlarge a cluster. Kafka has no such limit. It bounds the
+/// memory of the process.
+pub const MAX_PARTITIONS: usize = 20_000;
+
+/// The maximum length of a replica list in a real client's assignment. In ZooKeeper mode the list may name brokers that
+/// do not exist, so the number of brokers does not bound it.
+const MAX_REPLICAS: usize = 100;
+
+/// Whether -1 selects the default number of partitions or replicas, as it does from 2.4 on (KIP-464).
+const HAS_DEFAULTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 4, 0), true)];
+
+/// Returns the placement that a request asks for, with the defaults of `config` filled in.
+///
+/// Partition numbers must be consecutive in every release, although Kafka accepts gaps up to 2.2.
+pub(crate) fn placement(
+    topic: &NewTopic,
+    config: &BrokerConfig,
+    era: &Era,
+) -> Result<Placement, OperatorError> {
+    let NewTopic { mut partitions, mut replication_factor, ref assignment, .. } = *topic;
+    if assignment.is_empty() {
+        let has_defaults = era.release.look_up(HAS_DEFAULTS) == Some(&true);
+        if has_defaults && partitions == -1 {
+            partitions = config.num_partitions;
+        }
+        if has_defaults && replication_factor == -1 {
+            replication_factor = config.default_replication_factor;
+        }
+        return Ok(Placement::Counted { partitions, replication_factor });
+    }
+    if (partitions, replication_factor) != (-1, -1) {
+        let message = "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be \
+                       used at the same time.";
+        return refuse(KafkaError::InvalidRequest, message);
+    }
+    if assignment.keys().copied().ne(0..assignment.len() as i32) {
+        let message = "partitions should be a consecutive 0-based integer sequence";
+        return refuse(KafkaError::InvalidReplicaAssignment, message);
+    }
+    if assignment.values().any(|replicas| replicas.len() > MAX_REPLICAS) {
+        let message = format!("Trial allows at most {MAX_REPLICAS} replicas of a partition.");
+        return refuse(KafkaError::PolicyViolation, message);
+    }
+    let assigned = |(number, replicas): (&i32, &Vec<BrokerId>)| {
+        (*number, ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() })
+    };
+    Ok(Placement::Assigned(assignment.iter().map(assigned).collect()))
+}
+
+/// Returns the result for a topic that is created with this placement, without its id.
+pub(crate) fn created(placement: &Placement) -> CreatedTopic {
+    let replication_factor = match placement {
+        Placement::Counted { replication_factor, .. } => *replication_factor,
+        Placement::Assigned(all) => all.values().next().map_or(0, |first| first.replicas.len() as i16),
+    };
+    CreatedTopic { topic_id: None, partitions: placement.partitions() as i32, replication_factor }
+}
+
+/// Rejects `added` new partitions if a cluster with `existing` partitions would then exceed [`MAX_PARTITIONS`].
+pub(crate) fn check_partition_limit(existing: usize, added: usize) -> Result<(), OperatorError> {
+    if added <= MAX_PARTITIONS.saturating_sub(existing) {
+        return Ok(());
+    }
+    let message = format!(
+        "Trial allows at most {MAX_PARTITIONS} partitions in a cluster. The cluster has {existing}, and the request \
+         adds {added}."
+    );
+    refuse(KafkaError::PolicyViolation, message)
+}

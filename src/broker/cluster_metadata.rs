@@ -1,0 +1,246 @@
+//! Describes the cluster to real clients: Metadata with automatic topic creation (`AutoTopicCreationManager`),
+//! DescribeCluster and DescribeTopicPartitions.
+//!
+//! A Metadata request creates the named topics that do not exist, if the client and `auto.create.topics.enable` allow
+//! it. A KRaft broker asks the controller, and responds at once with UNKNOWN_TOPIC_OR_PARTITION. A broker in ZooKeeper
+//! mode writes the topic itself, and then responds with LEADER_NOT_AVAILABLE or with the error of the creation.
+//!
+//! Left out: in ZooKeeper mode, a replica in a failed log directory of another broker is not listed as offline.
+
+use super::Broker;
+use super::apis::RequestContext;
+use super::control::ControlPlane;
+use super::groups::InternalTopic;
+use crate::admin::topic_name;
+use crate::command::Placement;
+use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
+use crate::era::{Era, Release};
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
+use crate::log::meta_properties::CLUSTER_ID;
+use crate::messages::ApiKey;
+use crate::messages::complete_create_topics::NewTopic;
+use crate::messages::complete_metadata::{CompleteMetadataRequest, CompleteMetadataResponse};
+use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse, DescribedBroker};
+use crate::messages::describe_topic_partitions::{
+    DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedPartition, DescribedTopic,
+};
+use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
+use crate::metadata::image::{MetadataImage, PartitionRegistration};
+use crate::node::Env;
+use std::collections::BTreeMap;
+
+/// Whether the broker has an `AutoTopicCreationManager`, as it does from 2.8 on. Earlier brokers create a requested
+/// internal topic even if automatic creation is disabled, and validate a name only when they try to create the topic.
+const HAS_CREATION_MANAGER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 8, 0), true)];
+
+impl Broker {
+    /// Handles a real client's Metadata request.
+    pub(super) fn on_complete_metadata(
+        &mut self,
+        context: RequestContext,
+        request: CompleteMetadataRequest,
+        env: &mut Env<'_>,
+    ) {
+        let may_create = request.allow_auto_topic_creation && self.data.config.auto_create_topics;
+        let has_manager = self.data.era.release.look_up(HAS_CREATION_MANAGER) == Some(&true);
+        let (named, unknown_ids) = self.resolve_topic_ids(request);
+        let mut metadata = self.data.metadata(&named, context.version);
+        if context.version == 0 {
+            self.omit_dead_replicas(&mut metadata);
+        }
+        let mut missing = BTreeMap::new();
+        for topic in metadata.topics.iter_mut().filter(|topic| topic.partitions.is_err()) {
+            let internal = self.as_internal(topic.topic);
+            if may_create || (internal.is_some() && !has_manager) {
+                match self.automatic_topic(internal) {
+                    Some(new) => missing.extend([(topic.topic, new)]),
+                    None if self.metadata_image().is_some() => {}
+                    None => topic.partitions = Err(KafkaError::InvalidReplicationFactor),
+                }
+            }
+        }
+        let response = CompleteMetadataResponse {
+            offline_replicas: self.offline_replicas(&metadata),
+            metadata,
+            cluster_id: CLUSTER_ID,
+            unknown_ids,
+            illegal_name_error: match has_manager || may_create {
+                true => KafkaError::InvalidTopic,
+                false => KafkaError::UnknownTopicOrPartition,
+            },
+        };
+        match &mut self.control {
+            _ if missing.is_empty() => env.reply(context.reply_to, response.into()),
+            ControlPlane::ZooKeeper(control) => {
+                control.create_automatically(context.reply_to, missing, response, &self.data, env);
+            }
+            ControlPlane::KRaft(control) => {
+                control.create_automatically(missing, env.now);
+                env.reply(context.reply_to, response.into());
+            }
+        }
+    }
+
+    /// Returns the names of the topics that a request asks for, and the requested ids that belong to no topic.
+    fn resolve_topic_ids(&self, request: CompleteMetadataRequest) -> (MetadataRequest, Vec<TopicId>) {
+        if request.by_id.is_empty() {
+            return (request.by_name, Vec::new());
+        }
+        let names = self.data.replicas.metadata.topic_names();
+        let known = request.by_id.iter().filter_map(|id| names.get(id).copied()).collect();
+        let unknown = request.by_id.into_iter().filter(|id| !names.contains_key(id)).collect();
+        (MetadataRequest { topics: Some(known) }, unknown)
+    }
+
+    /// Removes the replicas on dead brokers from a response, as Metadata version 0 requires.
+    fn omit_dead_replicas(&self, metadata: &mut MetadataResponse) {
+        let is_live = |broker: &BrokerId| self.data.replicas.metadata.live_broker(*broker).is_some();
+        for partition in metadata.topics.iter_mut().flat_map(|topic| topic.partitions.iter_mut().flatten()) {
+            if !partition.replicas.iter().all(is_live) {
+                partition.replicas.retain(is_live);
+                partition.isr.retain(is_live);
+                partition.error.get_or_insert(KafkaError::ReplicaNotAvailable);
+            }
+        }
+    }
+
+    fn as_internal(&self, topic: Topic) -> Option<InternalTopic> {
+        let has_transactions = || ApiKey::InitProducerId.newest_version(self.data.era.release).is_some();
+        match topic.name() {
+            OFFSETS_TOPIC => Some(InternalTopic::Offsets),
+            TRANSACTION_STATE_TOPIC if has_transactions() => Some(InternalTopic::TransactionState),
+            _ => None,
+        }
+    }
+
+    /// Returns how a topic is created automatically, or `None` if too few brokers are live for an internal topic.
+    fn automatic_topic(&self, internal: Option<InternalTopic>) -> Option<NewTopic> {
+        let Some(internal) = internal else {
+            let config = &self.data.config;
+            return Some(NewTopic::new(config.num_partitions, config.default_replication_factor));
+        };
+        match self.data.internal_topic(internal)? {
+            (_, Placement::Counted { partitions, replication_factor }, settings) => {
+                Some(NewTopic { settings, ..NewTopic::new(partitions, replication_factor) })
+            }
+            (topic, ..) => unreachable!("the internal topic {topic} has an explicit assignment"),
+        }
+    }
+
+    fn offline_replicas(&self, metadata: &MetadataResponse) -> BTreeMap<TopicPartition, Vec<BrokerId>> {
+        let of_partition = |topic: Topic, state: &PartitionMetadata| {
+            let partition = TopicPartition { topic, partition: state.partition };
+            let is_offline = |replica: &BrokerId| {
+                self.data.replicas.metadata.live_broker(*replica).is_none()
+                    || (*replica == self.id() && self.is_replica_offline(partition))
+            };
+            let offline = match self.metadata_image() {
+                Some(image) => offline_in_image(image, image.partition(partition)?),
+                None => state.replicas.iter().copied().filter(is_offline).collect(),
+            };
+            (!offline.is_empty()).then_some((partition, offline))
+        };
+        let all = metadata.topics.iter();
+        all.flat_map(|topic| topic.partitions.iter().flatten().map(|state| (topic.topic, state)))
+            .filter_map(|(topic, state)| of_partition(topic, state))
+            .collect()
+    }
+
+    /// Returns the response to a DescribeCluster request.
+    pub(super) fn describe_cluster(&self, request: &DescribeClusterRequest) -> DescribeClusterResponse {
+        let cache = &self.data.replicas.metadata;
+        let live = |&(id, node): &(BrokerId, NodeId)| DescribedBroker {
+            id,
+            node,
+            rack: cache.rack(id),
+            is_fenced: false,
+        };
+        let mut brokers: Vec<DescribedBroker> = cache.live().iter().map(live).collect();
+        if let Some(image) = self.metadata_image().filter(|_| request.include_fenced_brokers) {
+            let fenced = image.brokers.iter().filter(|(_, broker)| broker.fenced);
+            brokers.extend(fenced.map(|(id, broker)| DescribedBroker {
+                id: *id,
+                node: broker.node,
+                rack: broker.rack.clone(),
+                is_fenced: true,
+            }));
+            brokers.sort_by_key(|broker| broker.id);
+        }
+        let controller = cache.controller().map(|(id, _)| id);
+        DescribeClusterResponse { cluster_id: CLUSTER_ID, controller, brokers }
+    }
+}
+
+/// Returns the replicas whose broker is fenced or not registered, or whose log directory is offline.
+fn offline_in_image(image: &MetadataImage, state: &PartitionRegistration) -> Vec<BrokerId> {
+    let is_offline = |replica: &BrokerId| {
+        let broker = image.brokers.get(replica);
+        broker.is_none_or(|broker| broker.fenced || !broker.has_online(state.directory(*replica)))
+    };
+    state.replicas.iter().copied().filter(is_offline).collect()
+}
+
+/// Returns one page of the partitions in `image`, with at most `limit` partitions.
+pub(super) fn describe_topic_partitions(
+    image: &MetadataImage,
+    request: DescribeTopicPartitionsRequest,
+    limit: i32,
+    era: &Era,
+) -> DescribeTopicPartitionsResponse {
+    let DescribeTopicPartitionsRequest { mut topics, partition_limit, cursor } = request;
+    let mut response = DescribeTopicPartitionsResponse::default();
+    let is_listed = |name: &String| topics.is_empty() || topics.contains(name);
+    if cursor.as_ref().is_some_and(|(name, partition)| *partition < 0 || !is_listed(name)) {
+        let refused = |name| DescribedTopic { name, result: Err(KafkaError::InvalidRequest) };
+        response.topics = topics.into_iter().map(refused).collect();
+        return response;
+    }
+    let ids: BTreeMap<&str, TopicId> =
+        image.topic_ids.iter().map(|(topic, id)| (topic.name(), *id)).collect();
+    if topics.is_empty() {
+        topics = ids.keys().map(|name| (*name).to_owned()).collect();
+    }
+    let (first_topic, first_partition) = cursor.unwrap_or_default();
+    let mut remaining = limit.min(partition_limit).max(1) as usize;
+    for name in topics.split_off(&first_topic) {
+        if remaining == 0 {
+            response.next_cursor = Some((name, 0));
+            break;
+        }
+        let Some(id) = ids.get(name.as_str()) else {
+            let error = topic_name::validate(&name, era).err();
+            let error = error.map_or(KafkaError::UnknownTopicOrPartition, |illegal| illegal.error);
+            response.topics.push(DescribedTopic { name, result: Err(error) });
+            continue;
+        };
+        let first = if name == first_topic { first_partition } else { 0 };
+        let mut partitions = image.topics[id].partitions.range(first..);
+        let page = partitions.by_ref().take(remaining);
+        let page: Vec<_> = page.map(|(number, state)| describe_partition(image, *number, state)).collect();
+        remaining -= page.len();
+        response.next_cursor = partitions.next().map(|(number, _)| (name.clone(), *number));
+        response.topics.push(DescribedTopic { name, result: Ok((*id, page)) });
+        if response.next_cursor.is_some() {
+            break;
+        }
+    }
+    response
+}
+
+fn describe_partition(
+    image: &MetadataImage,
+    partition: i32,
+    state: &PartitionRegistration,
+) -> DescribedPartition {
+    DescribedPartition {
+        partition,
+        leader: image.brokers.get(&state.leader).filter(|broker| !broker.fenced).map(|_| state.leader),
+        leader_epoch: state.leader_epoch,
+        replicas: state.replicas.clone(),
+        isr: state.isr.clone(),
+        elr: state.elr.clone(),
+        last_known_elr: state.last_known_elr.clone(),
+        offline_replicas: offline_in_image(image, state),
+    }
+}

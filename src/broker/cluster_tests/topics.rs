@@ -1,0 +1,260 @@
+//! Tests the requests of real clients about topics and cluster metadata, with ZooKeeper and with KRaft.
+
+use super::{Cluster, kraft, tp};
+use crate::admin::MAX_PARTITIONS;
+use crate::era::Era;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{BrokerId, Topic, TopicId};
+use crate::messages::api_error::ApiError;
+use crate::messages::complete_create_partitions::*;
+use crate::messages::complete_create_topics::*;
+use crate::messages::complete_delete_topics::*;
+use crate::messages::complete_metadata::*;
+use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::describe_cluster::*;
+use crate::messages::describe_topic_partitions::*;
+use crate::messages::metadata::MetadataRequest;
+use crate::messages::{Request, Response};
+use crate::node::Node;
+use crate::testing::network::Network;
+use crate::time::Micros;
+use KafkaError::*;
+
+const TIMEOUT: Micros = Micros::from_millis(500);
+
+/// A client that is connected to one broker.
+struct Client<'a, N> {
+    network: &'a mut Network<N>,
+    broker: usize,
+}
+
+fn code<T>(result: &Result<T, ApiError>) -> Option<ErrorCode> {
+    result.as_ref().err().map(|error| error.code)
+}
+
+fn creation(topics: &[(&str, NewTopic)]) -> CompleteCreateTopicsRequest {
+    let topics = topics.iter().map(|(name, new)| (Topic::new(name), new.clone())).collect();
+    CompleteCreateTopicsRequest { topics, timeout: TIMEOUT, validate_only: false }
+}
+
+impl<N: Node> Client<'_, N> {
+    fn ask<R: TryFrom<Response, Error = Response>>(&mut self, request: impl Into<Request>) -> R {
+        let request = request.into();
+        let version =
+            request.api().newest_version(self.network.era.release).expect("the release has the API");
+        self.network.replies.clear();
+        self.network.ask(self.broker, version, request);
+        self.network.run(1_000);
+        R::try_from(self.network.replies.pop().expect("a response")).expect("the response of the request")
+    }
+
+    fn create(&mut self, request: CompleteCreateTopicsRequest) -> Vec<Result<CreatedTopic, ApiError>> {
+        self.ask::<CompleteCreateTopicsResponse>(request).topics.into_values().collect()
+    }
+
+    fn enlarge(&mut self, name: &str, count: i32, validate_only: bool) -> Option<ErrorCode> {
+        let topic = Topic::new(name);
+        let topics = [(topic, CreatePartitionsRequest { topic, count, assignment: None })].into();
+        let request = CompleteCreatePartitionsRequest { topics, timeout: TIMEOUT, validate_only };
+        code(&self.ask::<CompleteCreatePartitionsResponse>(request).topics[&topic])
+    }
+
+    fn delete(&mut self, key: TopicKey) -> Option<ErrorCode> {
+        let request = CompleteDeleteTopicsRequest { topics: [key].into(), timeout: TIMEOUT };
+        code(&self.ask::<CompleteDeleteTopicsResponse>(request).topics[&key])
+    }
+
+    fn metadata(&mut self, name: &str, allow_auto_topic_creation: bool) -> CompleteMetadataResponse {
+        let named = CompleteMetadataRequest::new(MetadataRequest { topics: Some(vec![Topic::new(name)]) });
+        self.ask(CompleteMetadataRequest { allow_auto_topic_creation, ..named })
+    }
+
+    fn partitions(&mut self, name: &str, allow_creation: bool) -> Result<usize, KafkaError> {
+        self.metadata(name, allow_creation).metadata.topics.remove(0).partitions.map(|all| all.len())
+    }
+}
+
+fn at_controller(cluster: &mut Cluster) -> Client<'_, super::Process> {
+    let is_active = |node: &usize| cluster.broker(*node).is_some_and(|it| it.controller_epoch().is_some());
+    let broker = (1..=3).find(is_active).expect("a controller");
+    Client { network: &mut cluster.network, broker }
+}
+
+fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
+    let assigned =
+        NewTopic { assignment: [(0, vec![BrokerId(2), BrokerId(1)])].into(), ..NewTopic::new(-1, -1) };
+    let request = creation(&[
+        ("a", NewTopic::new(2, 3)),
+        ("b", NewTopic::new(-1, -1)),
+        ("c", assigned.clone()),
+        ("d", NewTopic::new(1, 4)),
+        ("e", NewTopic { partitions: 1, ..assigned }),
+    ]);
+    let counts = |results: &[Result<CreatedTopic, ApiError>]| -> Vec<_> {
+        let counts = |created: &CreatedTopic| (created.partitions, created.replication_factor);
+        results.iter().map(|result| result.as_ref().map(counts).map_err(|error| error.code.known())).collect()
+    };
+    let expected =
+        [Ok((2, 3)), Ok((1, 1)), Ok((1, 2)), Err(Some(InvalidReplicationFactor)), Err(Some(InvalidRequest))];
+    let validated = client.create(CompleteCreateTopicsRequest { validate_only: true, ..request.clone() });
+    assert_eq!(counts(&validated), expected);
+    assert_eq!(client.partitions("a", false), Err(UnknownTopicOrPartition));
+    let created = client.create(request.clone());
+    assert_eq!(counts(&created), expected);
+    assert_eq!(code(&client.create(request)[0]), Some(TopicAlreadyExists.into()));
+
+    assert_eq!((client.enlarge("a", 3, true), client.partitions("a", false)), (None, Ok(2)));
+    assert_eq!((client.enlarge("a", 3, false), client.partitions("a", false)), (None, Ok(3)));
+    assert_eq!(client.enlarge("a", 3, false), Some(InvalidPartitions.into()));
+    assert_eq!(client.enlarge("none", i32::MAX, false), Some(UnknownTopicOrPartition.into()));
+
+    let id = created[0].as_ref().ok().and_then(|created| created.topic_id).expect("a topic id");
+    let all = CompleteMetadataRequest::new(MetadataRequest { topics: None });
+    let by_id: CompleteMetadataResponse =
+        client.ask(CompleteMetadataRequest { by_id: vec![id, TopicId(1)], ..all });
+    let names: Vec<&str> = by_id.metadata.topics.iter().map(|listed| listed.topic.name()).collect();
+    assert_eq!((names, by_id.unknown_ids), (vec!["a"], vec![TopicId(1)]));
+
+    assert_eq!(client.delete(TopicKey::Id(id)), None);
+    assert_eq!(client.delete(TopicKey::Id(id)), Some(ErrorCode::UNKNOWN_TOPIC_ID));
+    assert_eq!(client.delete(TopicKey::Name(Topic::new("b"))), None);
+    assert_eq!(client.delete(TopicKey::Name(Topic::new("b"))), Some(UnknownTopicOrPartition.into()));
+    assert_eq!(client.partitions("a", false), Err(UnknownTopicOrPartition));
+}
+
+#[test]
+fn topics_are_created_enlarged_and_deleted_with_both_control_planes() {
+    create_enlarge_and_delete(at_controller(&mut Cluster::of("2.8")));
+    create_enlarge_and_delete(Client { network: &mut kraft::Cluster::new("4.3").network, broker: 2 });
+}
+
+#[test]
+fn with_zookeeper_only_the_controller_accepts_topic_requests() {
+    let mut cluster = Cluster::of("2.8");
+    let mut client = at_controller(&mut cluster);
+    client.broker = client.broker % 3 + 1;
+    let created = code(&client.create(creation(&[("t", NewTopic::new(1, 1))]))[0]);
+    let errors = [created, client.enlarge("t", 2, false), client.delete(TopicKey::Name(Topic::new("t")))];
+    assert_eq!(errors, [Some(NotController.into()); 3]);
+}
+
+#[test]
+fn with_zookeeper_a_request_times_out_but_the_topic_is_created() {
+    let mut cluster = Cluster::of("2.8");
+    let mut client = at_controller(&mut cluster);
+    let at_once =
+        CompleteCreateTopicsRequest { timeout: Micros::ZERO, ..creation(&[("t", NewTopic::new(1, 1))]) };
+    assert_eq!(code(&client.create(at_once)[0]), Some(RequestTimedOut.into()));
+    assert_eq!(client.partitions("t", false), Ok(1));
+    let leaderless = NewTopic { assignment: [(0, vec![BrokerId(9)])].into(), ..NewTopic::new(-1, -1) };
+    let results = client.create(creation(&[("u", leaderless), ("v", NewTopic::new(1, 1))]));
+    assert_eq!((code(&results[0]), code(&results[1])), (Some(RequestTimedOut.into()), None));
+}
+
+#[test]
+fn disabled_deletion_is_rejected_from_2_1_on_and_times_out_before() {
+    for (release, error) in [("0.10.2", RequestTimedOut.into()), ("2.1", ErrorCode::TOPIC_DELETION_DISABLED)]
+    {
+        let era = Era::parse(release).expect("a release");
+        let mut cluster = Cluster::new(era, 3, &[("delete.topic.enable", "false")]);
+        cluster.create_topic("t", &[1]);
+        assert_eq!(
+            at_controller(&mut cluster).delete(TopicKey::Name(Topic::new("t"))),
+            Some(error),
+            "{release}"
+        );
+    }
+}
+
+#[test]
+fn the_partitions_of_a_cluster_are_limited() {
+    let mut cluster = Cluster::of("2.8");
+    cluster.create_topic("t", &[1]);
+    let mut client = at_controller(&mut cluster);
+    for count in [MAX_PARTITIONS as i32, i32::MAX - 1] {
+        let created = code(&client.create(creation(&[("u", NewTopic::new(count, 1))]))[0]);
+        assert_eq!([created, client.enlarge("t", count + 1, false)], [Some(PolicyViolation.into()); 2]);
+    }
+}
+
+#[test]
+fn metadata_creates_a_topic_if_the_client_and_the_broker_allow_it() {
+    for (release, setting, first, second) in [
+        ("0.10.2", ("num.partitions", "2"), LeaderNotAvailable, Ok(2)),
+        ("2.8", ("num.partitions", "2"), LeaderNotAvailable, Ok(2)),
+        (
+            "2.8",
+            ("auto.create.topics.enable", "false"),
+            UnknownTopicOrPartition,
+            Err(UnknownTopicOrPartition),
+        ),
+        ("2.8", ("default.replication.factor", "4"), InvalidReplicationFactor, Err(UnknownTopicOrPartition)),
+    ] {
+        let mut cluster = Cluster::new(Era::parse(release).expect("a release"), 3, &[setting]);
+        let mut client = Client { network: &mut cluster.network, broker: 2 };
+        let results = (client.partitions("t", true), client.partitions("t", false));
+        assert_eq!(results, (Err(first), second), "{release} {setting:?}");
+    }
+    let mut cluster = kraft::Cluster::new("4.3");
+    let mut client = Client { network: &mut cluster.network, broker: 2 };
+    let results = [false, true, false].map(|allow| client.partitions("t", allow));
+    assert_eq!(results, [Err(UnknownTopicOrPartition), Err(UnknownTopicOrPartition), Ok(1)]);
+}
+
+#[test]
+fn up_to_2_7_metadata_creates_an_internal_topic_without_permission() {
+    for (release, expected) in [("2.7", Ok(2)), ("2.8", Err(UnknownTopicOrPartition))] {
+        let era = Era::parse(release).expect("a release");
+        let mut cluster = Cluster::new(era, 3, &[("offsets.topic.num.partitions", "2")]);
+        let mut client = Client { network: &mut cluster.network, broker: 2 };
+        assert!(client.partitions("__consumer_offsets", false).is_err());
+        assert_eq!(client.partitions("__consumer_offsets", false), expected, "{release}");
+    }
+}
+
+#[test]
+fn a_fenced_broker_is_listed_on_request_and_its_replicas_are_offline() {
+    let mut cluster = kraft::Cluster::new("4.3");
+    cluster.create_topic("t", &[1, 3]);
+    cluster.network.kill(3);
+    cluster.network.run(15_000);
+    let mut client = Client { network: &mut cluster.network, broker: 2 };
+    assert_eq!(client.metadata("t", false).offline_replicas, [(tp("t-0"), vec![BrokerId(3)])].into());
+    for (include_fenced_brokers, expected) in [(false, &[false, false][..]), (true, &[false, false, true])] {
+        let response: DescribeClusterResponse = client.ask(DescribeClusterRequest { include_fenced_brokers });
+        assert_eq!(response.brokers.iter().map(|broker| broker.is_fenced).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn partitions_are_described_page_by_page() {
+    let mut cluster = kraft::Cluster::new("4.3");
+    let mut client = Client { network: &mut cluster.network, broker: 2 };
+    client.create(creation(&[
+        ("a", NewTopic::new(3, 1)),
+        ("b", NewTopic::new(1, 1)),
+        ("c", NewTopic::new(1, 1)),
+    ]));
+    let mut request = DescribeTopicPartitionsRequest { partition_limit: 2, ..Default::default() };
+    for expected in [&["a-0", "a-1"][..], &["a-2", "b-0"], &["c-0"]] {
+        let response: DescribeTopicPartitionsResponse = client.ask(request.clone());
+        let mut page = Vec::new();
+        for DescribedTopic { name, result } in response.topics {
+            page.extend(result.expect("a topic").1.iter().map(|state| format!("{name}-{}", state.partition)));
+        }
+        assert_eq!(page, expected);
+        request.cursor = response.next_cursor;
+    }
+    assert_eq!(request.cursor, None);
+}
+
+#[test]
+fn a_forwarded_request_times_out_without_a_quorum() {
+    let mut network = kraft::Cluster::new("4.3").network;
+    (4..=6).for_each(|controller| network.kill(controller));
+    network.replies.clear();
+    network.ask(2, 7, creation(&[("t", NewTopic::new(1, 1))]).into());
+    network.run(61_000);
+    let errors: Vec<_> = network.replies.iter().map(|reply| reply.refusal().map(|it| it.error)).collect();
+    assert_eq!(errors, [Some(RequestTimedOut)]);
+}

@@ -1,0 +1,372 @@
+//! Creates, enlarges and deletes topics for real clients in ZooKeeper mode (`ZkAdminManager`).
+//!
+//! 1. Only the active controller accepts CreateTopics, CreatePartitions and DeleteTopics. Every broker creates topics
+//!    automatically for a Metadata request.
+//! 2. The broker validates and writes one topic at a time, with the same steps as the admin tools. The request's timeout
+//!    does not apply to this phase.
+//! 3. The request waits until the broker's metadata cache shows a leader for each new partition, or no longer contains
+//!    the deleted topics. A topic that is not ready at the timeout gets REQUEST_TIMED_OUT, but the change continues.
+
+use super::ZooKeeperControl;
+use crate::admin::add_partitions::{AddPartitions, reassignment_in_progress};
+use crate::admin::create_topic::CreateTopic;
+use crate::admin::tool::{Next, Step};
+use crate::admin::{delete_topic, new_topic};
+use crate::broker::control::metadata_cache::MetadataCache;
+use crate::broker::data_plane::DataPlane;
+use crate::command::OperatorError;
+use crate::era::{Era, Release};
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
+use crate::messages::Response;
+use crate::messages::api_error::ApiError;
+use crate::messages::complete_create_partitions::{
+    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
+};
+use crate::messages::complete_create_topics::{
+    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, CreatedTopic, NewTopic,
+};
+use crate::messages::complete_delete_topics::{
+    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
+};
+use crate::messages::complete_metadata::CompleteMetadataResponse;
+use crate::messages::zookeeper::{Op, ZkError};
+use crate::node::{Env, ReplyTo};
+use crate::time::{Micros, Time};
+use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
+use std::collections::{BTreeMap, VecDeque};
+
+/// The maximum number of requests in progress. A client can disconnect and send another request while its last one
+/// still waits, so the number of connections does not bound them. Further requests get REQUEST_TIMED_OUT at once.
+const MAX_OPERATIONS: usize = 1_000;
+
+/// Whether a broker with `delete.topic.enable=false` rejects DeleteTopics, as it does from 2.1 on (KIP-322). Earlier
+/// brokers let the request time out.
+const REJECTS_DISABLED_DELETION: &[(Release, bool)] =
+    &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];
+
+/// The topic requests that a broker is working on.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TopicAdmin {
+    /// The requests whose changes are not all written to ZooKeeper, oldest first. Only the first one is in progress.
+    writing: VecDeque<Operation>,
+    /// The ZooKeeper operations that the first request in `writing` waits for.
+    ticket: Option<Ticket>,
+    /// The requests that wait for the metadata cache, each with the time at which it expires.
+    waiting: Vec<(Time, Operation)>,
+}
+
+/// One request.
+#[derive(Clone, Debug)]
+struct Operation {
+    reply_to: ReplyTo,
+    timeout: Micros,
+    validate_only: bool,
+    /// The response. A topic's result in it is a success until its change fails.
+    response: Reply,
+    /// The changes that are not written to ZooKeeper yet.
+    unwritten: VecDeque<(Topic, Change)>,
+    /// The changes that the metadata cache does not show yet: each topic with its new number of partitions, which is
+    /// zero for a deletion.
+    unpublished: Vec<(Topic, i32)>,
+}
+
+#[derive(Clone, Debug)]
+enum Reply {
+    Metadata(CompleteMetadataResponse),
+    CreateTopics(CompleteCreateTopicsResponse),
+    CreatePartitions(CompleteCreatePartitionsResponse),
+    DeleteTopics(CompleteDeleteTopicsResponse),
+}
+
+/// The change to one topic. The number is the topic's number of partitions after the change.
+#[derive(Clone, Debug)]
+enum Change {
+    Create(CreateTopic, i32),
+    Enlarge(AddPartitions, i32),
+    Delete,
+}
+
+impl Reply {
+    fn fail(&mut self, topic: Topic, error: ApiError) {
+        match self {
+            Reply::Metadata(response) => {
+                // A topic that exists by now only needs more time to get its leaders.
+                let pending = [KafkaError::TopicAlreadyExists, KafkaError::RequestTimedOut];
+                let error = match error.code.known() {
+                    Some(error) if !pending.contains(&error) => error,
+                    _ => KafkaError::LeaderNotAvailable,
+                };
+                let failed = response.metadata.topics.iter_mut().filter(|listed| listed.topic == topic);
+                failed.for_each(|listed| listed.partitions = Err(error));
+            }
+            Reply::CreateTopics(response) => response.topics.extend([(topic, Err(error))]),
+            Reply::CreatePartitions(response) => response.topics.extend([(topic, Err(error))]),
+            Reply::DeleteTopics(response) => {
+                for result in response.topics.values_mut() {
+                    if result.as_ref().is_ok_and(|(deleted, _)| *deleted == topic) {
+                        *result = Err(error.clone());
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Change {
+    /// Handles the results of the change's last ZooKeeper operations. `outcome` is empty at the start. `existing` is the
+    /// number of partitions in the cluster.
+    fn proceed(
+        &mut self,
+        topic: Topic,
+        outcome: Outcome,
+        existing: usize,
+        era: &Era,
+        env: &mut Env<'_>,
+    ) -> Step {
+        if outcome.contains(&Err(ZkError::SessionExpired)) {
+            return Err(OperatorError::new(
+                KafkaError::UnknownServerError,
+                "KeeperErrorCode = Session expired",
+            ));
+        }
+        match self {
+            Change::Create(create, partitions) => {
+                if outcome.is_empty() {
+                    new_topic::check_partition_limit(existing, *partitions as usize)?;
+                }
+                create.proceed(outcome, era, env.entropy)
+            }
+            Change::Enlarge(add, _) => add.proceed_for_request(outcome, existing, era),
+            Change::Delete if outcome.is_empty() => Ok(delete_topic::mark(topic)),
+            Change::Delete => delete_topic::on_marked(topic, outcome),
+        }
+    }
+
+    fn partitions(&self) -> i32 {
+        match self {
+            Change::Create(_, partitions) | Change::Enlarge(_, partitions) => *partitions,
+            Change::Delete => 0,
+        }
+    }
+}
+
+impl Operation {
+    fn new(reply_to: ReplyTo, timeout: Micros, response: Reply) -> Operation {
+        let (unwritten, unpublished) = (VecDeque::new(), Vec::new());
+        Operation { reply_to, timeout, validate_only: false, response, unwritten, unpublished }
+    }
+
+    /// Adds the creation of a topic, and returns the result that it has if it succeeds.
+    fn create(&mut self, topic: Topic, new: NewTopic, data: &DataPlane) -> Result<CreatedTopic, ApiError> {
+        if data.replicas.metadata.partitions_of(topic).is_some() {
+            return Err(ApiError::new(
+                KafkaError::TopicAlreadyExists,
+                format!("Topic '{topic}' already exists."),
+            ));
+        }
+        let placement = new_topic::placement(&new, &data.config, &data.era)?;
+        let created = new_topic::created(&placement);
+        let change = Change::Create(CreateTopic::new(topic, placement, new.settings), created.partitions);
+        self.unwritten.push_back((topic, change));
+        Ok(created)
+    }
+
+    /// Sends the response. The changes that are not complete get REQUEST_TIMED_OUT.
+    fn respond(mut self, cache: &MetadataCache, env: &mut Env<'_>) {
+        let unwritten = self.unwritten.iter().map(|(topic, _)| *topic);
+        for topic in unwritten.chain(self.unpublished.iter().map(|(topic, _)| *topic)) {
+            self.response.fail(topic, KafkaError::RequestTimedOut.into());
+        }
+        let response: Response = match self.response {
+            Reply::Metadata(response) => response.into(),
+            Reply::CreateTopics(mut response) => {
+                for (topic, result) in &mut response.topics {
+                    result.iter_mut().for_each(|created| created.topic_id = cache.topic_id(*topic));
+                }
+                response.into()
+            }
+            Reply::CreatePartitions(response) => response.into(),
+            Reply::DeleteTopics(response) => response.into(),
+        };
+        env.reply(self.reply_to, response);
+    }
+}
+
+/// Returns whether the cache has a leader for each of a topic's first `partitions` partitions. If `partitions` is zero,
+/// returns whether the cache has dropped the topic.
+fn is_published(cache: &MetadataCache, topic: Topic, partitions: i32) -> bool {
+    let has_leader = |partition| {
+        let state = cache.leader_and_epoch(TopicPartition { topic, partition });
+        state.is_some_and(|(leader, _)| leader != BrokerId::NONE)
+    };
+    match partitions {
+        0 => cache.partitions_of(topic).is_none(),
+        _ => (0..partitions).rev().all(has_leader),
+    }
+}
+
+impl TopicAdmin {
+    /// Returns whether this ticket belongs to a topic request.
+    pub fn awaits(&self, ticket: Ticket) -> bool {
+        self.ticket == Some(ticket)
+    }
+
+    /// Returns the time at which the next waiting request expires.
+    #[inline]
+    pub fn deadline(&self) -> Option<Time> {
+        self.waiting.iter().map(|(until, _)| *until).min()
+    }
+
+    /// Returns whether a request waits for the metadata cache.
+    #[inline]
+    pub fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Responds to the waiting requests that are complete or have expired.
+    pub fn complete(&mut self, cache: &MetadataCache, env: &mut Env<'_>) {
+        for (until, mut operation) in std::mem::take(&mut self.waiting) {
+            operation.unpublished.retain(|(topic, partitions)| !is_published(cache, *topic, *partitions));
+            match operation.unpublished.is_empty() || until <= env.now {
+                true => operation.respond(cache, env),
+                false => self.waiting.push((until, operation)),
+            }
+        }
+    }
+}
+
+impl ZooKeeperControl {
+    fn check_controller(&self) -> Result<(), ApiError> {
+        self.controller.active_epoch().map(|_| ()).ok_or(KafkaError::NotController.into())
+    }
+
+    /// Creates the topics that a Metadata request did not find, and then sends `response`.
+    pub(in crate::broker) fn create_automatically(
+        &mut self,
+        reply_to: ReplyTo,
+        topics: BTreeMap<Topic, NewTopic>,
+        response: CompleteMetadataResponse,
+        data: &DataPlane,
+        env: &mut Env<'_>,
+    ) {
+        let mut operation = Operation::new(reply_to, Micros::ZERO, Reply::Metadata(response));
+        for (topic, new) in topics {
+            if let Err(error) = operation.create(topic, new, data) {
+                operation.response.fail(topic, error);
+            }
+        }
+        self.start_operation(operation, data, env);
+    }
+
+    /// Handles a real client's CreateTopics request.
+    pub(in crate::broker) fn create_topics(
+        &mut self,
+        reply_to: ReplyTo,
+        request: CompleteCreateTopicsRequest,
+        data: &DataPlane,
+        env: &mut Env<'_>,
+    ) {
+        let reply = |topics| Reply::CreateTopics(CompleteCreateTopicsResponse { topics });
+        let mut operation = Operation::new(reply_to, request.timeout, reply(BTreeMap::new()));
+        let mut create =
+            |topic, new| self.check_controller().and_then(|()| operation.create(topic, new, data));
+        let topics = request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
+        (operation.response, operation.validate_only) = (reply(topics), request.validate_only);
+        self.start_operation(operation, data, env);
+    }
+
+    /// Handles a real client's CreatePartitions request.
+    pub(in crate::broker) fn create_partitions(
+        &mut self,
+        reply_to: ReplyTo,
+        request: CompleteCreatePartitionsRequest,
+        data: &DataPlane,
+        env: &mut Env<'_>,
+    ) {
+        let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect();
+        let reply = Reply::CreatePartitions(CompleteCreatePartitionsResponse { topics });
+        let mut operation = Operation::new(reply_to, request.timeout, reply);
+        operation.validate_only = request.validate_only;
+        for (topic, more) in request.topics.into_iter().filter(|_| self.check_controller().is_ok()) {
+            let add = AddPartitions::new(topic, more.count, more.assignment);
+            operation.unwritten.push_back((topic, Change::Enlarge(add, more.count)));
+        }
+        self.start_operation(operation, data, env);
+    }
+
+    /// Handles a real client's DeleteTopics request.
+    pub(in crate::broker) fn delete_topics(
+        &mut self,
+        reply_to: ReplyTo,
+        request: &CompleteDeleteTopicsRequest,
+        data: &DataPlane,
+        env: &mut Env<'_>,
+    ) {
+        let cache = &data.replicas.metadata;
+        let names = cache.topic_names();
+        let find = |key: TopicKey| -> Result<(Topic, Option<TopicId>), ApiError> {
+            self.check_controller()?;
+            let rejects = data.era.release.look_up(REJECTS_DISABLED_DELETION) == Some(&true);
+            if rejects && !data.config.delete_topic_enable {
+                return Err(OperatorError::topic_deletion_disabled().into());
+            }
+            match key {
+                TopicKey::Id(id) => Ok((*names.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?, Some(id))),
+                TopicKey::Name(topic) if cache.partitions_of(topic).is_some() => Ok((topic, None)),
+                TopicKey::Name(_) => Err(KafkaError::UnknownTopicOrPartition.into()),
+            }
+        };
+        let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect();
+        let unwritten = topics.values().flatten().map(|(topic, _)| (*topic, Change::Delete)).collect();
+        let reply = Reply::DeleteTopics(CompleteDeleteTopicsResponse { topics });
+        self.start_operation(
+            Operation { unwritten, ..Operation::new(reply_to, request.timeout, reply) },
+            data,
+            env,
+        );
+    }
+
+    fn start_operation(&mut self, operation: Operation, data: &DataPlane, env: &mut Env<'_>) {
+        let admin = &mut self.topic_admin;
+        if operation.unwritten.is_empty() || admin.writing.len() + admin.waiting.len() >= MAX_OPERATIONS {
+            return operation.respond(&data.replicas.metadata, env);
+        }
+        admin.writing.push_back(operation);
+        if admin.ticket.is_none() {
+            self.write_topics(Vec::new(), data, env);
+        }
+    }
+
+    /// Continues the topic requests until one of them waits for ZooKeeper. `outcome` holds the results for the change in
+    /// progress, and is empty if there is none.
+    pub(super) fn write_topics(&mut self, mut outcome: Outcome, data: &DataPlane, env: &mut Env<'_>) {
+        let (admin, cache) = (&mut self.topic_admin, &data.replicas.metadata);
+        // The controller reads a new topic from ZooKeeper before any metadata cache receives it.
+        let existing = cache.partition_count().max(self.controller.partition_count());
+        admin.ticket = None;
+        while let Some(mut operation) = admin.writing.pop_front() {
+            while let Some((topic, mut change)) = operation.unwritten.pop_front() {
+                let is_write = |op: &Op| matches!(op, Op::Create { .. } | Op::SetData { .. });
+                match change.proceed(topic, std::mem::take(&mut outcome), existing, &data.era, env) {
+                    Ok(Next::Ask(ops)) if operation.validate_only && ops.iter().any(is_write) => {}
+                    Ok(Next::Ask(ops)) => {
+                        admin.ticket = Some(self.session.submit(SessionUser::Broker, ops, env));
+                        operation.unwritten.push_front((topic, change));
+                        return admin.writing.push_front(operation);
+                    }
+                    Ok(Next::Done) => operation.unpublished.push((topic, change.partitions())),
+                    Err(error) if error == reassignment_in_progress(topic) => {
+                        let error = ApiError::new(ErrorCode::REASSIGNMENT_IN_PROGRESS, error.message);
+                        operation.response.fail(topic, error);
+                    }
+                    Err(error) => operation.response.fail(topic, error.into()),
+                }
+            }
+            match operation.timeout > Micros::ZERO {
+                true => admin.waiting.push((env.now + operation.timeout, operation)),
+                false => operation.respond(cache, env),
+            }
+        }
+    }
+}

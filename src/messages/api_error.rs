@@ -1,0 +1,42 @@
+//! The error of one resource in a response to a real client (`ApiError`).
+
+use crate::command::OperatorError;
+use crate::error::{ErrorCode, KafkaError};
+
+/// An error code with its message.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ApiError {
+    /// Kafka's error code.
+    pub code: ErrorCode,
+    /// The error message. If it is `None`, a client shows the default message of the code.
+    pub message: Option<String>,
+}
+
+impl ApiError {
+    /// Creates an error with this code and message.
+    pub fn new(code: impl Into<ErrorCode>, message: impl Into<String>) -> ApiError {
+        ApiError { code: code.into(), message: Some(message.into()) }
+    }
+}
+
+impl From<ErrorCode> for ApiError {
+    fn from(code: ErrorCode) -> ApiError {
+        ApiError { code, message: None }
+    }
+}
+
+impl From<KafkaError> for ApiError {
+    fn from(error: KafkaError) -> ApiError {
+        ErrorCode::from(error).into()
+    }
+}
+
+impl From<OperatorError> for ApiError {
+    fn from(error: OperatorError) -> ApiError {
+        match error == OperatorError::topic_deletion_disabled() {
+            true => ApiError::new(ErrorCode::TOPIC_DELETION_DISABLED, error.message),
+            false => ApiError::new(error.error, error.message),
+        }
+    }
+}

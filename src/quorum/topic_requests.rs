@@ -1,0 +1,111 @@
+//! The CreateTopics, DeleteTopics and CreatePartitions requests of real clients, which name several topics.
+//!
+//! Each topic succeeds or fails alone. The records of all successful topics are written as one batch.
+
+use super::{ControllerResult, QuorumController};
+use crate::admin::new_topic;
+use crate::command::OperatorError;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{Topic, TopicId};
+use crate::messages::api_error::ApiError;
+use crate::messages::complete_create_partitions::{
+    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
+};
+use crate::messages::complete_create_topics::{
+    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, CreatedTopic, NewTopic,
+};
+use crate::messages::complete_delete_topics::{
+    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
+};
+use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_topics::CreateTopicsRequest;
+use crate::metadata::records::{MetadataRecord, RemoveTopicRecord};
+use crate::node::Env;
+use crate::rules::quorum::oversized_change::MAX_RECORDS;
+
+impl QuorumController {
+    fn partition_count(&self) -> usize {
+        self.state.topics.values().map(|topic| topic.partitions.len()).sum()
+    }
+
+    /// Returns whether a CreateTopics request has too many partitions for one batch of the metadata log.
+    pub(super) fn creates_too_many(&self, request: &CompleteCreateTopicsRequest) -> bool {
+        let placement = |topic: &NewTopic| new_topic::placement(topic, &self.config, &self.era).ok();
+        let counts = request.topics.values().filter_map(placement).map(|placement| placement.partitions());
+        counts.fold(0, usize::saturating_add) > MAX_RECORDS
+    }
+
+    pub(super) fn create_topics(
+        &self,
+        request: CompleteCreateTopicsRequest,
+        env: &mut Env<'_>,
+    ) -> ControllerResult {
+        let (mut records, mut existing) = (Vec::new(), self.partition_count());
+        let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
+            let placement = new_topic::placement(&new, &self.config, &self.era)?;
+            let (mut created, added) = (new_topic::created(&placement), placement.partitions());
+            let own =
+                self.new_topic(CreateTopicsRequest { topic, placement, settings: new.settings }, env)?;
+            new_topic::check_partition_limit(existing, added)?;
+            existing += added;
+            created.topic_id = own.iter().find_map(|record| match record {
+                MetadataRecord::Topic(record) => Some(record.topic_id),
+                _ => None,
+            });
+            if !request.validate_only {
+                records.extend(own);
+            }
+            Ok(created)
+        };
+        let topics = request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
+        ControllerResult { records, response: CompleteCreateTopicsResponse { topics }.into() }
+    }
+
+    pub(super) fn delete_topics(&self, request: &CompleteDeleteTopicsRequest) -> ControllerResult {
+        let mut records = Vec::new();
+        let mut delete = |key: TopicKey| -> Result<(Topic, Option<TopicId>), ApiError> {
+            if !self.config.delete_topic_enable {
+                return Err(OperatorError::topic_deletion_disabled().into());
+            }
+            let (topic, topic_id) = match key {
+                TopicKey::Name(topic) => (topic, self.find(topic)?),
+                TopicKey::Id(id) => (self.state.topics.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?.name, id),
+            };
+            if request.topics.contains(&TopicKey::Name(topic))
+                && request.topics.contains(&TopicKey::Id(topic_id))
+            {
+                let message = "The provided topic name maps to an ID that was already supplied.";
+                return Err(ApiError::new(KafkaError::InvalidRequest, message));
+            }
+            records.push(RemoveTopicRecord { topic_id }.into());
+            Ok((topic, Some(topic_id)))
+        };
+        let topics = request.topics.iter().map(|key| (*key, delete(*key))).collect();
+        ControllerResult { records, response: CompleteDeleteTopicsResponse { topics }.into() }
+    }
+
+    /// Returns whether a CreatePartitions request adds too many partitions for one batch of the metadata log.
+    pub(super) fn adds_too_many(&self, request: &CompleteCreatePartitionsRequest) -> bool {
+        let counts = request.topics.values().map(|topic| self.partitions_to_place(topic));
+        counts.fold(0, usize::saturating_add) > MAX_RECORDS
+    }
+
+    pub(super) fn add_partitions(
+        &self,
+        request: CompleteCreatePartitionsRequest,
+        env: &mut Env<'_>,
+    ) -> ControllerResult {
+        let (mut records, mut existing) = (Vec::new(), self.partition_count());
+        let mut add = |more: CreatePartitionsRequest| -> Result<(), ApiError> {
+            let own = self.more_partitions(more, env)?;
+            new_topic::check_partition_limit(existing, own.len())?;
+            existing += own.len();
+            if !request.validate_only {
+                records.extend(own);
+            }
+            Ok(())
+        };
+        let topics = request.topics.into_iter().map(|(topic, more)| (topic, add(more))).collect();
+        ControllerResult { records, response: CompleteCreatePartitionsResponse { topics }.into() }
+    }
+}

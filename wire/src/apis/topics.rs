@@ -1,0 +1,206 @@
+//! CreateTopics, DeleteTopics and CreatePartitions.
+//!
+//! An entry that the broker's request cannot represent, such as a duplicate or an illegal name, gets its error here.
+//! The other entries are sent to the broker in one request.
+
+use super::Translation;
+use crate::Refusal;
+use crate::context::{Context, MOST_TOPIC_NAMES};
+use crate::value::Struct;
+use kafka::admin::validate_topic_name;
+use kafka::era::{Era, Release};
+use kafka::error::{ErrorCode, KafkaError};
+use kafka::ids::{BrokerId, Topic, TopicId};
+use kafka::messages::api_error::ApiError;
+use kafka::messages::complete_create_partitions::{
+    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
+};
+use kafka::messages::complete_create_topics::{
+    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, NewTopic,
+};
+use kafka::messages::complete_delete_topics::{
+    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
+};
+use kafka::messages::create_partitions::CreatePartitionsRequest;
+use kafka::time::Micros;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The most characters of an error message that are sent. A message can quote a name or a value of any length.
+const MOST_MESSAGE_CHARACTERS: usize = 1_000;
+
+/// The first DeleteTopics version that can report TOPIC_DELETION_DISABLED.
+const HAS_DELETION_DISABLED: i16 = 3;
+
+/// The error for a topic setting whose value is null.
+const NULL_SETTING: &[(Release, KafkaError)] =
+    &[(Release::FIRST, KafkaError::InvalidRequest), (Release::new(3, 3, 0), KafkaError::InvalidConfig)];
+
+/// The entries of a request, by the key that identifies them in the response. Each has the key under which it is sent
+/// to the broker, or the error for which it is not sent.
+type Entries<K, S> = BTreeMap<K, Result<S, ApiError>>;
+
+/// Translates each entry with `translate`, and rejects the keys that occur more than once.
+fn entries<K: Ord, T, S>(
+    all: impl Iterator<Item = (K, T)>,
+    mut translate: impl FnMut(&K, T) -> Result<S, ApiError>,
+) -> Entries<K, S> {
+    let mut unique = BTreeMap::new();
+    for (key, entry) in all {
+        unique.entry(key).and_modify(|only| *only = None).or_insert(Some(entry));
+    }
+    let duplicate = || ApiError::new(KafkaError::InvalidRequest, "Duplicate topic name.");
+    let translated = |(key, only): (K, Option<T>)| {
+        let result = only.ok_or_else(duplicate).and_then(|entry| translate(&key, entry));
+        (key, result)
+    };
+    unique.into_iter().map(translated).collect()
+}
+
+/// Returns the result of each entry: its own error, the error of the whole request, or the broker's result for it.
+fn results<K, S: Ord, R>(
+    entries: Entries<K, S>,
+    mut response: Result<BTreeMap<S, Result<R, ApiError>>, ApiError>,
+) -> impl Iterator<Item = (K, Result<(S, R), ApiError>)> {
+    entries.into_iter().map(move |(key, sent)| {
+        let result = sent.and_then(|sent| {
+            let all = response.as_mut().map_err(|error| error.clone())?;
+            let result = all.remove(&sent).expect("a response has a result for each entry of its request")?;
+            Ok((sent, result))
+        });
+        (key, result)
+    })
+}
+
+fn error_fields(error: Option<ApiError>) -> Struct {
+    let message = error.as_ref().and_then(|error| error.message.as_deref());
+    let message = message.map(|message| message.chars().take(MOST_MESSAGE_CHARACTERS).collect::<String>());
+    fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
+}
+
+fn by_name(request: &Struct) -> impl Iterator<Item = (Arc<str>, &Struct)> {
+    request.structs("Topics").iter().map(|topic| (topic.str("Name"), topic))
+}
+
+fn timeout(request: &Struct) -> Micros {
+    Micros::from_millis(request.i32("TimeoutMs").max(0).into())
+}
+
+fn broker_ids(assignment: &Struct) -> Vec<BrokerId> {
+    assignment.i32s("BrokerIds").into_iter().map(BrokerId).collect()
+}
+
+fn check_memory(context: &Context<'_>) -> Result<(), ApiError> {
+    let message = "Trial has reached its memory limit, and creates no partitions.";
+    if context.is_memory_full() { Err(ApiError::new(KafkaError::PolicyViolation, message)) } else { Ok(()) }
+}
+
+/// Returns the topic that a request wants to change. No topic exists under a name that cannot be used.
+fn existing_topic(name: &str, context: &mut Context<'_>) -> Result<Topic, ApiError> {
+    context.topic(name).map_err(|_| KafkaError::UnknownTopicOrPartition.into())
+}
+
+pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let mut create = CompleteCreateTopicsRequest::default();
+    (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
+    let era = Era::of(context.release);
+    let entries = entries(by_name(request), |name, entry| {
+        validate_topic_name(name, &era)?;
+        check_memory(context)?;
+        let topic = context.topic(name).map_err(|error| {
+            ApiError::new(error, format!("Trial allows at most {MOST_TOPIC_NAMES} different topic names."))
+        })?;
+        create.topics.insert(topic, new_topic(entry, context.release)?);
+        Ok(topic)
+    });
+    Ok(Translation::forwarded(create, |response: Result<CompleteCreateTopicsResponse, _>, context| {
+        let topics = results(entries, response.map(|response| response.topics)).map(|(name, result)| {
+            let (topic, created) = match result {
+                Ok(created) => created,
+                Err(error) => return fields! { Name: name }.and(error_fields(Some(error))),
+            };
+            if let Some(id) = created.topic_id {
+                context.learn_topic_id(topic, id);
+            }
+            error_fields(None).and(fields! {
+                Name: name,
+                TopicId: created.topic_id,
+                NumPartitions: created.partitions,
+                ReplicationFactor: created.replication_factor,
+            })
+        });
+        fields! { Topics: topics.collect::<Vec<_>>() }
+    }))
+}
+
+fn new_topic(entry: &Struct, release: Release) -> Result<NewTopic, ApiError> {
+    let mut topic = NewTopic::new(entry.i32("NumPartitions"), entry.i16("ReplicationFactor"));
+    for setting in entry.structs("Configs") {
+        let name = setting.str("Name");
+        let Some(value) = setting.nullable_str("Value") else {
+            let error = release.look_up(NULL_SETTING).expect("the table has an entry for the first release");
+            return Err(ApiError::new(*error, format!("Null value not supported for topic configs: {name}")));
+        };
+        topic.settings.insert(name.to_string(), value.to_string());
+    }
+    for assignment in entry.structs("Assignments") {
+        let partition = assignment.i32("PartitionIndex");
+        if topic.assignment.insert(partition, broker_ids(assignment)).is_some() {
+            let message = format!("Found multiple manual partition assignments for partition {partition}");
+            return Err(ApiError::new(KafkaError::InvalidReplicaAssignment, message));
+        }
+    }
+    Ok(topic)
+}
+
+pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let mut delete = CompleteDeleteTopicsRequest::default();
+    delete.timeout = timeout(request);
+    let id = |topic: &Struct| Some(TopicId(topic.uuid("TopicId"))).filter(|id| id.0 != 0);
+    let names = request.strs("TopicNames").into_iter().map(|name| (Some(name), None));
+    let keys =
+        names.chain(request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), id(topic))));
+    let entries = entries(keys.map(|key| (key, ())), |key, ()| {
+        let invalid = |message: &str| Err(ApiError::new(KafkaError::InvalidRequest, message));
+        let key = match key {
+            (Some(name), None) => TopicKey::Name(existing_topic(name, context)?),
+            (None, Some(id)) => TopicKey::Id(*id),
+            (Some(_), Some(_)) => return invalid("You may not specify both topic name and topic id."),
+            (None, None) => return invalid("Neither topic name nor id were specified."),
+        };
+        delete.topics.insert(key);
+        Ok(key)
+    });
+    Ok(Translation::forwarded(delete, |response: Result<CompleteDeleteTopicsResponse, _>, context| {
+        let all = results(entries, response.map(|response| response.topics));
+        let topics = all.map(|((name, id), result)| match result {
+            Ok((_, (topic, id))) => fields! { Name: topic, TopicId: id },
+            Err(mut error) => {
+                if error.code == ErrorCode::TOPIC_DELETION_DISABLED && context.version < HAS_DELETION_DISABLED
+                {
+                    error.code = KafkaError::InvalidRequest.into();
+                }
+                fields! { Name: name, TopicId: id }.and(error_fields(Some(error)))
+            }
+        });
+        fields! { Responses: topics.collect::<Vec<_>>() }
+    }))
+}
+
+pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let mut create = CompleteCreatePartitionsRequest::default();
+    (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
+    let entries = entries(by_name(request), |name, entry| {
+        check_memory(context)?;
+        let topic = existing_topic(name, context)?;
+        let assignment = entry.structs("Assignments").iter().map(broker_ids).collect();
+        let assignment = (!entry.is_null("Assignments")).then_some(assignment);
+        create.topics.insert(topic, CreatePartitionsRequest { topic, count: entry.i32("Count"), assignment });
+        Ok(topic)
+    });
+    Ok(Translation::forwarded(create, |response: Result<CompleteCreatePartitionsResponse, _>, _| {
+        let all = results(entries, response.map(|response| response.topics));
+        let topics = all.map(|(name, result)| fields! { Name: name }.and(error_fields(result.err())));
+        fields! { Results: topics.collect::<Vec<_>>() }
+    }))
+}
