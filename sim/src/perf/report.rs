@@ -6,7 +6,7 @@ use super::restart::Restarts;
 use super::run::{Report, STALL_TIMEOUT};
 use super::setup::Test;
 use crate::scenario::words::{Bandwidth, ByteSize, Span};
-use crate::trace::layout::{page, table, wrapped};
+use crate::trace::layout::{counted, page, table, wrapped};
 use kafka::time::{Micros, Timestamp};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -40,10 +40,6 @@ fn paragraph(text: &str) -> String {
     wrapped(text, page()).join("\n") + "\n"
 }
 
-fn counted(count: u64, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
-}
-
 /// Formats a time in UTC as Kafka's consumer test does: `yyyy-MM-dd HH:mm:ss:SSS`.
 fn date(time: Timestamp) -> String {
     let (mut days, millis) = (time.0 / 86_400_000, time.0 % 86_400_000);
@@ -73,11 +69,15 @@ fn heading(test: &Test) -> String {
          of {}. The network latency is {}.",
         test.era.release,
         if test.has_quorum() { "KRaft" } else { "ZooKeeper" },
-        counted(test.brokers, "broker"),
-        counted(test.partitions, "partition"),
-        counted(test.replication_factor, "replica"),
-        if test.is_consumer { counted(1, "consumer") } else { counted(test.producers, "producer") },
-        counted(machine.cores.into(), "core"),
+        counted(test.brokers, "broker", "brokers"),
+        counted(test.partitions, "partition", "partitions"),
+        counted(test.replication_factor, "replica", "replicas"),
+        if test.is_consumer {
+            counted(1, "consumer", "consumers")
+        } else {
+            counted(test.producers, "producer", "producers")
+        },
+        counted(machine.cores.into(), "core", "cores"),
         Bandwidth(machine.disk),
         Bandwidth(machine.network),
         ByteSize(machine.page_cache),
@@ -104,7 +104,7 @@ impl Report {
         let dropped = Some(self.evidence.total(|of| of.dropped)).filter(|count| *count > 0).map(|count| {
             format!(
                 "A broker closed the connection of {} with `acks=0`. Their records count as sent, but may be lost.",
-                counted(count, "request")
+                counted(count, "request", "requests")
             )
         });
         self.failed.iter().map(failed).chain(stalled).chain(dropped).collect()
@@ -241,7 +241,7 @@ impl Report {
                 "The test took {:.3} s and {}. On average, a request has {:.1} batches, and a batch has {:.1} \
                  records in {} bytes.",
                 seconds(self.elapsed),
-                counted(requests, "request"),
+                counted(requests, "request", "requests"),
                 self.evidence.total(|of| of.batches) as f64 / requests as f64,
                 self.records as f64 / batches as f64,
                 self.evidence.total(Connection::accepted_bytes) / batches.max(1),

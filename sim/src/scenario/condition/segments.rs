@@ -8,6 +8,7 @@ use crate::scenario::run::watch::Watch;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::strict::objects;
 use crate::scenario::words::{Partition, Role};
+use crate::trace::layout::counted;
 use kafka::ids::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -83,10 +84,6 @@ fn listed(offsets: impl Iterator<Item = i64>) -> String {
     texts.join(", ")
 }
 
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 impl SegmentsAre {
     fn counts(&self) -> [Option<u64>; 3] {
         [self.count, self.at_least, self.at_most]
@@ -155,17 +152,18 @@ impl Claim<SegmentsAre> for claim::Segments {
             "the log of {partition} on {broker} has {segments} with {bytes} in total, at the base offsets [{bases}]",
             partition = are.of,
             broker = watch.world.nodes.name(node),
-            segments = counted(view.log.segment_count() as u64, "segment"),
-            bytes = counted(view.log.size(), "byte"),
+            segments = counted(view.log.segment_count() as u64, "segment", "segments"),
+            bytes = counted(view.log.size(), "byte", "bytes"),
             bases = listed(view.log.segments().map(|segment| segment.base.0)),
         )]
     }
 
     fn say(are: &SegmentsAre, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
-        for (limits, noun) in [(are.counts(), "segment"), (are.sizes(), "byte")] {
+        for (limits, one, several) in [(are.counts(), "segment", "segments"), (are.sizes(), "byte", "bytes")]
+        {
             for (limit, bound) in limits.into_iter().zip(["", "at least ", "at most "]) {
-                parts.extend(limit.map(|limit| format!("{bound}{}", counted(limit, noun))));
+                parts.extend(limit.map(|limit| format!("{bound}{}", counted(limit, one, several))));
             }
         }
         if let Some(bases) = &are.base_offsets {

@@ -5,6 +5,7 @@ pub use crate::scenario::verbs::groups::{PartitionsOf, Process, Seek, Subscribe}
 
 use crate::scenario::strict::{objects, words};
 use crate::scenario::words::{Many, Partition, Span};
+use crate::trace::layout::counted;
 use kafka::consumer::application::{Commits, Processing};
 use kafka::group::metadata::GroupState;
 use kafka::time::Micros;
@@ -157,15 +158,12 @@ pub struct ResultsAre {
 objects!(GroupIs, OwnsIs, CommittedIs, ResultsAre);
 words!(CommitsWord, StateWord);
 
-fn counted(count: usize, what: &str) -> String {
-    if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") }
-}
-
 impl fmt::Display for GroupIs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let group = &self.of;
         let mut clauses = Vec::new();
-        match (self.state.map(StateWord::value), self.members.map(|count| counted(count, "member"))) {
+        let members = self.members.map(|count| counted(count as u64, "member", "members"));
+        match (self.state.map(StateWord::value), members) {
             (Some(group_state), Some(n_members)) => {
                 clauses.push(format!("group {group} is {group_state:?}, has {n_members}"))
             }

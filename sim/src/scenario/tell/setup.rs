@@ -9,6 +9,7 @@ use crate::scenario::eras::has_quorum;
 use crate::scenario::names::{Client, ClientKind};
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Setting, Table};
+use crate::trace::layout::counted;
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use serde_json::Value;
@@ -32,7 +33,7 @@ type Entry = (String, Vec<String>);
 pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     let (scenario, names) = (ready.scenario(), &ready.names);
     let mode = if has_quorum(scenario, era) { "KRaft" } else { "ZooKeeper" };
-    let mut cluster = vec![counted(names.brokers.len(), "broker"), mode.to_owned()];
+    let mut cluster = vec![counted(names.brokers.len() as u64, "broker", "brokers"), mode.to_owned()];
     cluster.extend(settings(&scenario.cluster.settings));
     cluster.retain(|item| !INTERNAL_TOPIC_SETTINGS.iter().any(|prefix| item.starts_with(*prefix)));
     let topics = scenario.cluster.topics.0.iter().filter(|(name, _)| !is_internal(name));
@@ -42,10 +43,6 @@ pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     parts.extend(format_clients(&names.clients, ClientKind::Producer, "producer"));
     parts.extend(format_clients(&names.clients, ClientKind::Consumer, "consumer"));
     format!("set-up: {}", parts.join("; "))
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn settings(table: &Table<Setting>) -> Vec<String> {
@@ -59,7 +56,10 @@ fn topic_items(spec: &TopicSpec) -> Vec<String> {
         Some(assignment) => assignment.iter().map(Vec::len).max().unwrap_or(1),
         None => spec.replication_factor.unwrap_or(1) as usize,
     };
-    let mut items = vec![counted(spec.partition_count() as usize, "partition"), counted(replicas, "replica")];
+    let mut items = vec![
+        counted(spec.partition_count() as u64, "partition", "partitions"),
+        counted(replicas as u64, "replica", "replicas"),
+    ];
     items.extend(settings(&spec.settings));
     items
 }
@@ -120,7 +120,7 @@ fn format_entries(mut entries: Vec<Entry>, noun: &str) -> Vec<String> {
     let mut parts: Vec<String> =
         merged.iter().map(|(names, items)| format!("{names}: {}", items.join(", "))).collect();
     if omitted > 0 {
-        parts.push(counted(omitted, &format!("more {noun}")));
+        parts.push(counted(omitted as u64, &format!("more {noun}"), &format!("more {noun}s")));
     }
     parts
 }
