@@ -68,24 +68,14 @@ pub(super) struct Call {
 impl Call {
     /// Starts to track a request. This may be the ApiVersions request of a new connection.
     pub fn new(item: Item, now: Time) -> Call {
-        let (api, size) = match &item.work {
-            Work::Request { request, .. } => (Some(request.api()), request_size(request)),
-            _ => (None, Size::default()),
-        };
-        let fetch_session = match &item.work {
-            Work::Request { request, .. } => match &**request {
-                Request::Fetch(fetch) => fetch.session.map(|metadata| metadata.session),
-                _ => None,
-            },
-            _ => None,
-        };
+        let request = request_of(&item);
         Call {
-            fetch_session,
             stage: Stage::Reading,
+            api: request.map(Request::api),
+            size: request.map(request_size).unwrap_or_default(),
+            fetch_session: request.and_then(fetch_session),
             arrived: item.at,
             item: Some(item),
-            api,
-            size,
             response: None,
             response_size: Size::default(),
             cold_read: 0,
@@ -113,10 +103,7 @@ impl Call {
 
     /// Returns the request, unless the broker has already handled it.
     pub fn request(&self) -> Option<&Request> {
-        match &self.item.as_ref()?.work {
-            Work::Request { request, .. } => Some(request),
-            _ => None,
-        }
+        request_of(self.item.as_ref()?)
     }
 
     /// Returns the cost of this kind of request for a network thread and for a request handler thread.
@@ -146,7 +133,18 @@ impl Call {
     }
 }
 
-fn request_size(request: &Request) -> Size {
+fn request_of(item: &Item) -> Option<&Request> {
+    let Work::Request { request, .. } = &item.work else { return None };
+    Some(request)
+}
+
+fn fetch_session(request: &Request) -> Option<i32> {
+    let Request::Fetch(fetch) = request else { return None };
+    fetch.session.map(|metadata| metadata.session)
+}
+
+/// Returns the size of a request. The bytes are those of the whole request, not only of its records.
+pub(crate) fn request_size(request: &Request) -> Size {
     let (partitions, records) = match request {
         Request::Produce(produce) => {
             (produce.partitions.len(), produce.partitions.iter().map(|(_, records)| records.count()).sum())

@@ -33,8 +33,9 @@ mod step;
 mod storage;
 mod usage;
 
-pub(crate) use call::{Client, Outgoing};
+pub(crate) use call::{Client, Outgoing, request_size};
 pub(crate) use incoming::Inbound;
+pub(crate) use resource::Resource;
 pub(crate) use spec::*;
 pub(crate) use step::{Delays, Step};
 pub(crate) use usage::*;
@@ -59,7 +60,6 @@ use page_cache::PageCache;
 use pool::Pool;
 use processors::Processor;
 use reports::Reports;
-use resource::Resource;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use storage::Storage;
 

@@ -27,7 +27,7 @@ pub(super) fn to_micros(nanos: u64) -> Micros {
 
 /// A shared resource, such as the cores or the disk. `W` identifies the thread or task that waits for a job.
 #[derive(Clone, Debug)]
-pub(super) struct Resource<W> {
+pub(crate) struct Resource<W> {
     units: u64,
     /// The unfinished jobs: the value of `progress` at which each finishes, its sequence number, and who waits for it.
     jobs: BinaryHeap<Reverse<(u64, u64, W)>>,

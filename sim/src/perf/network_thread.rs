@@ -6,7 +6,7 @@
 use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
 use crate::disk::blank;
-use crate::load::Size;
+use crate::load::{Size, request_size};
 use kafka::command::Delivery;
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, NodeId};
@@ -215,11 +215,10 @@ impl NetworkThread {
     fn cost(&self, task: &Task) -> u64 {
         let ClientCosts { produce, fetch, .. } = self.costs;
         match task {
-            Task::Write(Effect::Send { request: Request::Produce(request), .. }) => {
-                let sets = || request.partitions.iter().map(|(_, records)| records);
-                let (bytes, records) =
-                    (sets().map(RecordSet::size).sum(), sets().map(RecordSet::count).sum());
-                produce.request / 2 + produce.of(Size { partitions: sets().len() as u64, bytes, records })
+            Task::Write(Effect::Send { request: request @ Request::Produce(body), .. }) => {
+                // A client's cost per byte applies only to the record batches.
+                let bytes = body.partitions.iter().map(|(_, records)| records.size()).sum();
+                produce.request / 2 + produce.of(Size { bytes, ..request_size(request) })
             }
             Task::Read(Input::Answer { answer: Ok(Response::Fetch(response)), .. }) => {
                 let batches = || response.partitions.iter().flat_map(|partition| &partition.records);
