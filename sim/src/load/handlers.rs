@@ -37,8 +37,6 @@ const IDLE_PARTITIONS_PER_ACTIVE: u64 = 10;
 pub(super) struct Handler {
     /// The connection whose request the thread is handling.
     connection: Option<ConnectionId>,
-    /// The CPU time in nanoseconds for the partitions of a fetch session that the request does not list.
-    idle_partitions: u64,
     /// The thread's remaining work after the broker has handled the request. `None` until then.
     rest: Option<Rest>,
 }
@@ -117,7 +115,7 @@ impl Server {
             let (_, cost) = call.costs(&costs);
             cost.request + cost.of(call.size)
         });
-        self.handlers[handler] = Handler { connection: Some(id), ..Handler::default() };
+        self.handlers[handler] = Handler { connection: Some(id), rest: None };
         self.handlers.set_activity(handler, Activity::Cpu, now);
         self.use_cpu(nanos, Waiter::Handler(handler));
     }
@@ -159,7 +157,7 @@ impl Server {
             call.response = Some(Outgoing { cause: item.cause, reply: None });
             responses.push(id);
         }
-        self.after_handler_step(handler, DiskWork::default(), &[], responses);
+        self.after_handler_step(handler, DiskWork::default(), &[], responses, 0);
         None
     }
 
@@ -177,25 +175,27 @@ impl Server {
         }
     }
 
-    /// Adds CPU time to a handler thread for the partitions of a fetch session that the Fetch request does not list.
-    /// Kafka reads each of these partitions to find out that it has no new records.
-    pub(super) fn count_idle_partitions(&mut self, handler: usize, broker: &Broker) {
+    /// Returns the CPU time in nanoseconds for the partitions of a fetch session that a handler thread's Fetch request
+    /// does not list. Kafka reads each of these partitions to find out that it has no new records.
+    pub(super) fn idle_partitions_cost(&self, handler: usize, broker: &Broker) -> u64 {
         let call = self.handlers[handler].connection.and_then(|id| self.peers.get(&id)?.call.as_ref());
         let idle = call.and_then(|call| {
             (broker.fetch_session_size(call.fetch_session?)? as u64).checked_sub(call.size.partitions)
         });
         let each = self.spec.costs.fetch_handler.partition / IDLE_PARTITIONS_PER_ACTIVE;
-        self.handlers[handler].idle_partitions = idle.unwrap_or(0) * each;
+        idle.unwrap_or(0) * each
     }
 
     /// Continues a handler thread's work after the broker has handled its request. The broker has changed the logs of
-    /// `changed`, and has produced a response for each connection in `responses`.
+    /// `changed`, and has produced a response for each connection in `responses`. The thread needs `extra_cpu`
+    /// nanoseconds in addition to the CPU time for the responses.
     pub(super) fn after_handler_step(
         &mut self,
         handler: usize,
         disk: DiskWork,
         changed: &[TopicPartition],
         responses: Vec<ConnectionId>,
+        extra_cpu: u64,
     ) {
         let (costs, own) = (self.spec.costs, self.handlers[handler].connection);
         let cpu_for = |id: &ConnectionId| {
@@ -204,7 +204,7 @@ impl Server {
             let completion = if Some(*id) == own { 0 } else { cost.request };
             Some(completion + if call.api == Some(ApiKey::Fetch) { cost.of(call.response_size) } else { 0 })
         };
-        let cpu = self.handlers[handler].idle_partitions + responses.iter().filter_map(cpu_for).sum::<u64>();
+        let cpu = extra_cpu + responses.iter().filter_map(cpu_for).sum::<u64>();
         let locks = if disk.write > 0 { changed.to_vec() } else { Vec::new() };
         self.lock(&locks);
         self.handlers[handler].rest =
@@ -239,7 +239,7 @@ impl Server {
     }
 
     fn finish_request(&mut self, handler: usize) {
-        let Handler { connection, rest, .. } = std::mem::take(&mut self.handlers[handler]);
+        let Handler { connection, rest } = std::mem::take(&mut self.handlers[handler]);
         rest.into_iter().flat_map(|rest| rest.responses).for_each(|id| self.queue_response(id));
         // Another thread may have completed the request already, and the connection may have a new request by now.
         if let Some(id) = connection

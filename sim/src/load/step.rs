@@ -82,26 +82,40 @@ impl Server {
                 step.effects.extend(connections.map(|connection| Effect::HangUp { connection }));
                 self.acceptor = Acceptor::default();
             }
-        } else if matches!(thread, Thread::Raft | Thread::Handler { changes_partitions: true, .. }) {
-            self.change_partitions(step.changed);
-        }
-        if matches!(thread, Thread::Handler { .. }) {
-            self.leave_cold_read_to_network_thread(&mut disk, &responses);
         }
         let disk_nanos = disk.write.saturating_add(disk.read);
-        if matches!(thread, Thread::Fetcher(_) | Thread::Raft) {
-            delays.leaves = delays.leaves + self.disk.estimate(disk_nanos);
-        }
         match thread {
-            Thread::Handler { handler, .. } => {
-                self.count_idle_partitions(handler, step.broker);
-                self.after_handler_step(handler, disk, step.changed, std::mem::take(&mut responses));
+            Thread::Handler { handler, changes_partitions } => {
+                if changes_partitions && !is_loading {
+                    self.change_partitions(step.changed);
+                }
+                self.leave_cold_read_to_network_thread(&mut disk, &responses);
+                let extra_cpu = self.idle_partitions_cost(handler, step.broker);
+                self.after_handler_step(
+                    handler,
+                    disk,
+                    step.changed,
+                    std::mem::take(&mut responses),
+                    extra_cpu,
+                );
             }
-            Thread::Fetcher(id) if disk_nanos == 0 => self.on_fetcher_ready(id),
-            Thread::Fetcher(id) => self.disk.submit(disk_nanos, Waiter::Fetcher(id), now),
-            Thread::Raft | Thread::Background => {
+            Thread::Fetcher(id) => {
+                delays.leaves = delays.leaves + self.disk.estimate(disk_nanos);
+                match disk_nanos {
+                    0 => self.on_fetcher_ready(id),
+                    nanos => self.disk.submit(nanos, Waiter::Fetcher(id), now),
+                }
+            }
+            Thread::Raft => {
+                if !is_loading {
+                    self.change_partitions(step.changed);
+                }
+                delays.leaves = (delays.leaves + self.disk.estimate(disk_nanos)).max(step.default_cost);
                 self.use_disk_in_background(disk_nanos, disk.flushes_segment);
+            }
+            Thread::Background => {
                 delays.leaves = delays.leaves.max(step.default_cost);
+                self.use_disk_in_background(disk_nanos, disk.flushes_segment);
             }
         }
         responses.into_iter().for_each(|id| self.queue_response(id));
@@ -114,7 +128,7 @@ impl Server {
     pub fn cancel_step(&mut self) {
         match std::mem::take(&mut self.stepping) {
             Thread::Handler { handler, .. } => {
-                self.after_handler_step(handler, DiskWork::default(), &[], Vec::new())
+                self.after_handler_step(handler, DiskWork::default(), &[], Vec::new(), 0)
             }
             Thread::Fetcher(id) => self.on_fetcher_ready(id),
             Thread::Raft | Thread::Background => {}
