@@ -1,5 +1,6 @@
 //! Text layout for terminal output: wraps text and tables to the page width, and escapes terminal control characters.
 
+use kafka::time::Micros;
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
@@ -154,9 +155,26 @@ pub(crate) fn counted(number: u64, one: &str, several: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { several })
 }
 
+/// Formats a duration as a number of milliseconds, rounded to `decimals` (at most 3) decimals. Zero has no decimals.
+pub(crate) fn milliseconds(span: Micros, decimals: u32) -> String {
+    let (scale, width) = (10_u64.pow(decimals), decimals as usize);
+    let unit = 1000 / scale;
+    match (span.0 + unit / 2) / unit {
+        rounded if rounded == 0 || decimals == 0 => rounded.to_string(),
+        rounded => format!("{}.{:0width$}", rounded / scale, rounded % scale),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn milliseconds_are_rounded_to_the_given_decimals() {
+        let formatted = |decimals| [4, 5, 1_499, 1_995].map(|micros| milliseconds(Micros(micros), decimals));
+        assert_eq!(formatted(0), ["0", "0", "1", "2"]);
+        assert_eq!(formatted(2), ["0", "0.01", "1.50", "2.00"]);
+    }
 
     #[test]
     fn lines_break_at_spaces_and_nothing_is_lost() {

@@ -1,7 +1,7 @@
 //! The lines of a run's output about the threads and the hardware of a broker with hardware limits.
 
 use super::Zoom;
-use super::layout::counted;
+use super::layout::{counted, milliseconds};
 use super::lines::{Scene, Wording, listed, plain};
 use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::Micros;
@@ -60,9 +60,9 @@ pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
             let parts: Vec<_> = names
                 .iter()
                 .zip(parts)
-                .map(|(name, part)| format!("{name} {}", milliseconds(*part)))
+                .map(|(name, part)| format!("{name} {}", milliseconds(*part, 2)))
                 .collect();
-            format!("TotalTimeMs {}: {}", milliseconds(*total), parts.join(", "))
+            format!("TotalTimeMs {}: {}", milliseconds(*total, 2), parts.join(", "))
         }
         _ => return None,
     };
@@ -83,14 +83,6 @@ fn request_stage(client: &str, stage: RequestStage, thread: usize) -> String {
         }
         RequestStage::Responded => format!("queues the response to {client} for network thread {thread}"),
         _ => format!("network thread {thread} writes the response to {client}, then unmutes the connection"),
-    }
-}
-
-/// Formats a duration in milliseconds, rounded to two decimals, or as `0`.
-fn milliseconds(span: Micros) -> String {
-    match (span.0 + 5) / 10 {
-        0 => "0".into(),
-        hundredths => format!("{}.{:02}", hundredths / 100, hundredths % 100),
     }
 }
 

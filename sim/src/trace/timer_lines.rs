@@ -6,7 +6,7 @@
 
 use super::entry::Line;
 use super::fact::Fact;
-use super::layout::few;
+use super::layout::{few, milliseconds};
 use super::repeats::Kind;
 use crate::world::facts::LifeEvent;
 use kafka::ids::{NodeId, TopicPartition};
@@ -80,10 +80,11 @@ pub(super) fn text(note: &BrokerNote) -> Option<String> {
     Some(match note {
         BrokerNote::TimerTaskAdded { partitions, timeout, buckets, .. } => {
             let place = buckets.first().map_or("its timeout has already passed".to_owned(), bucket_text);
-            format!("PARKS {} for {}: {place}", request(partitions), millis(*timeout))
+            format!("PARKS {} for {} ms: {place}", request(partitions), milliseconds(*timeout, 0))
         }
         BrokerNote::TimerTaskMoved { partitions, remaining, bucket } => {
-            format!("MOVES {}, {} left: {}", request(partitions), millis(*remaining), bucket_text(bucket))
+            let remaining = milliseconds(*remaining, 0);
+            format!("MOVES {}, {remaining} ms left: {}", request(partitions), bucket_text(bucket))
         }
         BrokerNote::TimerTaskCancelled { partitions, .. } => {
             format!("completes {}, and CANCELS its timer task", request(partitions))
@@ -94,11 +95,6 @@ pub(super) fn text(note: &BrokerNote) -> Option<String> {
 }
 
 fn bucket_text((wheel, index, expires_after): &(u32, u32, Micros)) -> String {
-    let (tick_ms, expires_after) = (20_u64.pow(wheel - 1), millis(*expires_after));
-    format!("wheel {wheel} (tick {tick_ms} ms), bucket {index}, due in {expires_after}")
-}
-
-/// Formats a duration in milliseconds, rounded to the nearest millisecond.
-fn millis(span: Micros) -> String {
-    format!("{} ms", (span.0 + 500) / 1000)
+    let (tick_ms, expires_after) = (20_u64.pow(wheel - 1), milliseconds(*expires_after, 0));
+    format!("wheel {wheel} (tick {tick_ms} ms), bucket {index}, due in {expires_after} ms")
 }
