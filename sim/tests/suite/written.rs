@@ -99,6 +99,26 @@ fn every_form_survives_writing_and_parsing() {
 }
 
 #[test]
+fn writing_a_parsed_scenario_keeps_its_default_release() {
+    let holds = r#""verdicts": { "2.0": "holds", "2.8": "holds", "3.9": "holds" }"#;
+    let violates = r#""verdicts": { "2.0": "holds", "2.8": { "violates": ["bounds"] }, "3.9": "holds" }"#;
+    for (keys, release) in [
+        (holds.to_owned(), "3.9.2"),
+        (violates.to_owned(), "2.8.2"),
+        (format!(r#""told": "2.8", {holds}"#), "2.8.2"),
+        (format!(r#""trace": ["2.8", "2.0"], {holds}"#), "2.8.2"),
+    ] {
+        let text = format!(
+            r#"{{ "title": "t", "cluster": {{ "brokers": 1 }}, "steps": [{{ "run_for": "1s" }}], {keys} }}"#
+        );
+        let parsed = scenario("x.json", &text);
+        let written = write(&parsed);
+        assert_eq!(first_era(&ready(&written)).to_string(), release, "{written}");
+        assert_eq!(scenario("x.json", &written), parsed, "{written}");
+    }
+}
+
+#[test]
 fn the_writer_uses_the_style_of_the_scenario_files() {
     let text = r#"{
   "format": 2,

@@ -53,6 +53,13 @@ pub fn told_first(scenario: &Scenario) -> Option<&str> {
     named.or_else(|| newest(true)).or_else(|| newest(false)).map(|(name, _)| name.as_str())
 }
 
+/// Moves the scenario's default Kafka release ([`told_first`]) to the start of `verdicts`. In memory, the first key of
+/// `verdicts` is the default release, whatever the order of the keys in the file was.
+pub(in crate::scenario) fn move_default_release_first(scenario: &mut Scenario) {
+    let Some(default) = told_first(scenario).map(Release::parse) else { return };
+    scenario.verdicts.0.sort_by_cached_key(|(name, _)| Release::parse(name) != default);
+}
+
 fn topics(topics: &mut Table<TopicSpec>) {
     topics
         .0

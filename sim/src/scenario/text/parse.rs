@@ -9,6 +9,7 @@
 use super::aliases::Scope;
 use super::{format, mistakes, numbers, slips, spelling};
 use crate::scenario::file::Scenario;
+use crate::scenario::order;
 use crate::scenario::problem::{Problem, either, near};
 use crate::scenario::source::{Path, Positions, Source};
 use std::ops::Range;
@@ -25,7 +26,7 @@ pub struct Parsed {
     pub positions: Arc<Positions>,
 }
 
-/// Parses the text of a scenario file.
+/// Parses the text of a scenario file. The default Kafka release becomes the first key of `verdicts`.
 ///
 /// The `drop` step has different meanings in versions 1 and 2 of the file format. If a file uses `drop` and states no
 /// version, this function runs the scenario to detect the version. For a version 1 file,
@@ -58,6 +59,7 @@ pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
         }
     };
     spelling::respell_names(&mut scenario);
+    order::move_default_release_first(&mut scenario);
     Ok(format::migrated(Parsed { scenario: Arc::new(scenario), source, positions: Arc::new(positions) }))
 }
 
