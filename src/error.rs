@@ -267,6 +267,8 @@ further_codes! {
     CLUSTER_AUTHORIZATION_FAILED = 31;
     /// The broker's message format does not support the request.
     UNSUPPORTED_FOR_MESSAGE_FORMAT = 43;
+    /// The client may not use the transactional id, or sent a transactional batch without one.
+    TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53;
     /// The request is about security features, which are disabled.
     SECURITY_DISABLED = 54;
     /// The topic cannot be changed while one of its partitions is being reassigned.

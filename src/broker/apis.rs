@@ -107,6 +107,9 @@ impl Broker {
             (Request::ListOffsets(request), _) => {
                 data.replicas.on_list_offsets(reply_to, from, version, request, env);
             }
+            (Request::SegmentOffsets(request), _) => {
+                data.replicas.on_segment_offsets(reply_to, &request, env)
+            }
             (Request::OffsetsForLeaderEpoch(request), _) => {
                 data.replicas.on_offsets_for_leader_epoch(reply_to, from, version, request, env);
             }

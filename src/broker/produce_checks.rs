@@ -1,7 +1,8 @@
 //! Checks of a Produce request before any replica is involved (`KafkaApis.handleProduceRequest`,
 //! `ProduceRequest.validateRecords`, and the batch header checks of `LogValidator`).
 //!
-//! Left out: the records of a batch are not decoded, and its largest timestamp is taken from its header.
+//! The records of a batch are not decoded here. A simulated producer builds valid records, and those of a real client
+//! were validated when they were parsed ([`crate::log::ClientRecords`]).
 
 use crate::broker::data_plane::DataPlane;
 use crate::coordinator::is_internal;

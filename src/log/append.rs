@@ -123,7 +123,7 @@ impl PartitionLog {
             && i64::from(header.last_offset_delta) == i64::from(header.records_count) - 1;
         let create_time = header.attributes & LOG_APPEND_TIME == 0;
         if !counts || !create_time || !batch.is_valid() {
-            return Err(LogError::Corrupt);
+            return Err(batch.refusal().map_or(LogError::Corrupt, LogError::Sequence));
         }
         if self.config.is_too_far_ahead(batch.header.max_timestamp, wall) {
             return Err(LogError::InvalidTimestamp);

@@ -25,11 +25,12 @@
 //! id, and a log may contain both formats.
 
 use super::compression::CompressionType;
-use super::records::{build, build_at, compressed};
+use super::records::{build, build_at, compressed, seal};
 use super::{conversion, message_set};
 use crate::command::ProducerRecord;
 use crate::disk::{Extent, HEADER_LENGTH};
 use crate::era::Era;
+use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::rules::truncation;
 use crate::time::Timestamp;
@@ -109,7 +110,18 @@ impl BatchHeader {
 /// Caches the CRC of a batch once it is known to be correct, so that it need not be computed again. `==` on this type
 /// is always true, so that two identical batches are equal whether or not their CRC is cached.
 #[derive(Copy, Clone, Default, Debug)]
-pub struct KnownCrc(Option<u32>);
+pub struct KnownCrc(Validity);
+
+/// What is known about the validity of a batch.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+enum Validity {
+    #[default]
+    Unknown,
+    /// The batch has this CRC.
+    Crc(u32),
+    /// The batch replaces records that the leader must reject with this error ([`RecordSet::refused`]).
+    Refused(KafkaError),
+}
 
 impl PartialEq for KnownCrc {
     fn eq(&self, _: &KnownCrc) -> bool {
@@ -261,7 +273,10 @@ impl RecordBatch {
 
     /// Creates a batch that is known to be valid, because the caller has just computed the CRC in `header`.
     pub(super) fn sealed(header: BatchHeader, records: Bytes) -> RecordBatch {
-        RecordBatch { fits: KnownCrc(Some(header.crc)), ..RecordBatch::with_known_range(header, records) }
+        RecordBatch {
+            fits: KnownCrc(Validity::Crc(header.crc)),
+            ..RecordBatch::with_known_range(header, records)
+        }
     }
 
     /// Creates a record batch from bytes that are stored in a simulated file ([`Extent`]). If the CRC of those bytes
@@ -295,8 +310,13 @@ impl RecordBatch {
     pub fn is_valid(&self) -> bool {
         matches!(self.header.magic, 0..=2)
             && self.header.size() == self.size()
-            && (self.fits.0 == Some(self.header.crc)
+            && (self.fits.0 == Validity::Crc(self.header.crc)
                 || self.header.crc == self.header.compute_crc(&self.records))
+    }
+
+    /// If the batch is a placeholder for rejected records ([`RecordSet::refused`]), returns the error.
+    pub fn refusal(&self) -> Option<KafkaError> {
+        if let Validity::Refused(error) = self.fits.0 { Some(error) } else { None }
     }
 
     /// Returns the size of the batch in bytes.
@@ -331,6 +351,14 @@ impl RecordSet {
             MessageFormat::V1 => RecordSet::Messages(message_set::build(records)),
             MessageFormat::V2 => RecordSet::Batch(build(records)),
         }
+    }
+
+    /// Returns a batch without records that the partition's leader rejects with `error`. It replaces the invalid records
+    /// of a real client, so that no other code has to handle malformed batches. A broker that does not lead the
+    /// partition returns its usual error.
+    pub fn refused(error: KafkaError) -> RecordSet {
+        let empty = seal(BatchHeader { records_count: 0, ..BatchHeader::PLAIN }, Bytes::new());
+        RecordSet::Batch(RecordBatch { fits: KnownCrc(Validity::Refused(error)), ..empty })
     }
 
     /// Returns this record set, compressed with `compression`.

@@ -1,6 +1,6 @@
 //! Compression of records (`compression.type`). The producer compresses records, and the consumer decompresses them.
-//! The leader decompresses a batch once to validate it, and stores it unchanged unless the topic has its own
-//! `compression.type`. Followers do not decompress it.
+//! A real client's batch is decompressed once to validate it ([`super::ClientRecords`]). The leader stores a batch
+//! unchanged unless the topic has its own `compression.type`. Followers do not decompress it.
 //!
 //! In format v2, the records of a batch are one compressed stream after the header. In format v1, a wrapper entry
 //! without a key holds a whole compressed message set as its value ([`super::message_set`]).
@@ -15,8 +15,7 @@
 //! Except for zstd, Kafka's clients use different compression libraries. The formats are compatible in both directions,
 //! but the compressed bytes and their length differ slightly.
 //!
-//! Left out: the time that compression takes; errors that the leader finds inside a batch; compression levels
-//! (KIP-390); LZ4 in format v0, whose frames have an intentionally wrong checksum.
+//! Left out: the time that compression takes; compression levels (KIP-390).
 
 use crate::era::Release;
 use std::io::{Read, Write};
@@ -44,7 +43,7 @@ const SNAPPY_HEADER: &[u8] = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
 const SNAPPY_BLOCK: usize = 32 * 1024;
 
 /// The limit on the decompressed size of one batch, so that corrupt data cannot exhaust the memory.
-const MAX_DECOMPRESSED_SIZE: u64 = 1 << 30;
+const MAX_DECOMPRESSED_SIZE: usize = 1 << 30;
 
 const WRITE_TO_MEMORY: &str = "compressing into an in-memory buffer should never fail";
 
@@ -121,12 +120,19 @@ impl CompressionType {
 
     /// Decompresses the bytes. Returns `None` if they are not valid data of this compression type.
     pub fn decompress(self, bytes: &[u8]) -> Option<Vec<u8>> {
+        self.decompress_within(bytes, MAX_DECOMPRESSED_SIZE).ok()
+    }
+
+    /// Decompresses the bytes to at most `limit` bytes.
+    pub(super) fn decompress_within(self, bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
         match self {
-            CompressionType::None => Some(bytes.to_vec()),
-            CompressionType::Gzip => read_all(flate2::read::GzDecoder::new(bytes)),
-            CompressionType::Snappy => decompress_snappy(bytes),
-            CompressionType::Lz4 => read_all(lz4_flex::frame::FrameDecoder::new(bytes)),
-            CompressionType::Zstd => zstandard::decompress(bytes),
+            CompressionType::None => Ok(bytes.to_vec()),
+            CompressionType::Gzip => read_all(flate2::read::MultiGzDecoder::new(bytes), limit),
+            CompressionType::Snappy => decompress_snappy(bytes, limit),
+            CompressionType::Lz4 => read_all(lz4_flex::frame::FrameDecoder::new(bytes), limit),
+            CompressionType::Zstd => {
+                read_all(zstandard::decoder(bytes).ok_or(DecompressError::Corrupt)?, limit)
+            }
         }
     }
 }
@@ -138,8 +144,8 @@ mod zstandard {
         zstd::stream::encode_all(bytes, zstd::DEFAULT_COMPRESSION_LEVEL).expect(super::WRITE_TO_MEMORY)
     }
 
-    pub(super) fn decompress(bytes: &[u8]) -> Option<Vec<u8>> {
-        super::read_all(zstd::stream::read::Decoder::new(bytes).ok()?)
+    pub(super) fn decoder(bytes: &[u8]) -> Option<impl std::io::Read> {
+        zstd::stream::read::Decoder::new(bytes).ok()
     }
 }
 
@@ -152,38 +158,73 @@ mod zstandard {
         ruzstd::encoding::compress_to_vec(bytes, ruzstd::encoding::CompressionLevel::Fastest)
     }
 
-    pub(super) fn decompress(bytes: &[u8]) -> Option<Vec<u8>> {
-        super::read_all(ruzstd::decoding::StreamingDecoder::new(bytes).ok()?)
+    pub(super) fn decoder(bytes: &[u8]) -> Option<impl std::io::Read> {
+        ruzstd::decoding::StreamingDecoder::new(bytes).ok()
     }
 }
 
-fn read_all(decoder: impl Read) -> Option<Vec<u8>> {
+/// Why bytes cannot be decompressed.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum DecompressError {
+    /// The bytes are not valid data of the compression type.
+    Corrupt,
+    /// The result would exceed the caller's size limit.
+    TooLarge,
+}
+
+/// The two ways to compute the header checksum of an LZ4 frame (KIP-57).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Lz4Checksum {
+    /// The checksum covers the frame descriptor.
+    Standard,
+    /// The checksum also covers the frame's magic number. Clients write and expect this in messages with magic 0.
+    OfMagic0,
+}
+
+impl Lz4Checksum {
+    /// Replaces the header checksum of a frame. Returns `None` if the frame is shorter than its header.
+    pub(super) fn write(self, frame: &mut [u8]) -> Option<()> {
+        let has_content_size = frame.get(4)? & 0x08 != 0;
+        let (header, rest) = frame.split_at_mut_checked(if has_content_size { 14 } else { 6 })?;
+        let covered = &header[if self == Lz4Checksum::Standard { 4 } else { 0 }..];
+        *rest.first_mut()? = (twox_hash::XxHash32::oneshot(0, covered) >> 8) as u8;
+        Some(())
+    }
+}
+
+fn read_all(decoder: impl Read, limit: usize) -> Result<Vec<u8>, DecompressError> {
     let mut out = Vec::new();
-    decoder.take(MAX_DECOMPRESSED_SIZE).read_to_end(&mut out).ok()?;
-    Some(out)
+    decoder.take(limit as u64 + 1).read_to_end(&mut out).map_err(|_| DecompressError::Corrupt)?;
+    if out.len() > limit { Err(DecompressError::TooLarge) } else { Ok(out) }
 }
 
 /// Decompresses snappy data in either of two formats: the length-prefixed blocks that the snappy-java library writes,
 /// or the single raw block that other clients write.
-fn decompress_snappy(bytes: &[u8]) -> Option<Vec<u8>> {
-    let block = |bytes: &[u8]| {
-        // Reject a snappy block that claims to expand more than 64 times. Valid data cannot: a snappy back-reference
-        // takes at least 2 bytes and produces at most 64.
-        let length = snap::raw::decompress_len(bytes).ok()?;
-        let is_plausible = length <= bytes.len().saturating_mul(64);
-        is_plausible.then(|| snap::raw::Decoder::new().decompress_vec(bytes).ok())?
+fn decompress_snappy(bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
+    let block = |bytes: &[u8], limit: usize| match snap::raw::decompress_len(bytes) {
+        // Valid data cannot expand more than 64 times: a back-reference takes at least 2 bytes and produces at most 64.
+        Ok(length) if length > bytes.len().saturating_mul(64) => Err(DecompressError::Corrupt),
+        Ok(length) if length > limit => Err(DecompressError::TooLarge),
+        _ => snap::raw::Decoder::new().decompress_vec(bytes).map_err(|_| DecompressError::Corrupt),
     };
-    if !bytes.starts_with(&SNAPPY_HEADER[..8]) {
-        return block(bytes);
+    let has_header = |bytes: &[u8]| bytes.starts_with(&SNAPPY_HEADER[..8]);
+    if !has_header(bytes) {
+        return block(bytes, limit);
     }
-    let mut rest = bytes.get(SNAPPY_HEADER.len()..)?;
-    let mut out = Vec::new();
-    while let Some((length, after)) = rest.split_first_chunk::<4>() {
-        let (packed, after) = after.split_at_checked(u32::from_be_bytes(*length) as usize)?;
-        out.extend(block(packed)?);
+    let (mut rest, mut out) = (bytes, Vec::new());
+    while !rest.is_empty() {
+        // Several streams can be concatenated, each with its own header.
+        if has_header(rest) {
+            rest = rest.get(SNAPPY_HEADER.len()..).ok_or(DecompressError::Corrupt)?;
+            continue;
+        }
+        let (length, after) = rest.split_first_chunk::<4>().ok_or(DecompressError::Corrupt)?;
+        let length = u32::from_be_bytes(*length) as usize;
+        let (packed, after) = after.split_at_checked(length).ok_or(DecompressError::Corrupt)?;
+        out.extend(block(packed, limit - out.len())?);
         rest = after;
     }
-    rest.is_empty().then_some(out)
+    Ok(out)
 }
 
 #[cfg(test)]
@@ -204,6 +245,34 @@ mod tests {
             }
         }
         assert_eq!(CompressionType::of(5), None);
+    }
+
+    #[test]
+    fn raw_snappy_and_concatenated_streams_are_read() {
+        let raw = snap::raw::Encoder::new().compress_vec(b"order 1").unwrap();
+        assert_eq!(CompressionType::Snappy.decompress(&raw).unwrap(), b"order 1");
+        for compression in [CompressionType::Gzip, CompressionType::Snappy, CompressionType::Zstd] {
+            let both = [compression.compress(b"order "), compression.compress(b"1")].concat();
+            assert_eq!(compression.decompress(&both).unwrap(), b"order 1", "{compression:?}");
+        }
+    }
+
+    #[test]
+    fn lz4_frames_of_magic_0_have_another_header_checksum() {
+        let mut frame = *b"\x04\x22\x4d\x18\x60\x40\x00";
+        for (checksum, expected) in [(Lz4Checksum::Standard, 0x82), (Lz4Checksum::OfMagic0, 0x1a)] {
+            checksum.write(&mut frame).unwrap();
+            assert_eq!(frame[6], expected);
+        }
+    }
+
+    #[test]
+    fn decompression_stops_at_the_limit() {
+        for compression in &CompressionType::ALL[1..] {
+            let packed = compression.compress(&[0; 40_000]);
+            assert_eq!(compression.decompress_within(&packed, 40_000).map(|bytes| bytes.len()), Ok(40_000));
+            assert_eq!(compression.decompress_within(&packed, 39_999), Err(DecompressError::TooLarge));
+        }
     }
 
     #[test]

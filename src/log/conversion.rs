@@ -6,6 +6,8 @@
 //!   fetch offset on becomes an entry. Headers and leader epochs are lost (`RecordsUtil.downConvert`). A producer of
 //!   0.11 or later also down-converts the records that it sends to a 0.10.2 leader (`Sender.sendProduceRequest`).
 //!
+//! A consumer with Fetch version 0 or 1 gets magic 0, which has no timestamps.
+//!
 //! The CRC is checked before up-conversion. As in Kafka, it is not checked before down-conversion, and the result gets
 //! a new, valid CRC. An old consumer therefore does not detect corruption on the broker's disk.
 //!
@@ -16,7 +18,7 @@
 
 use super::batch::RecordBatch;
 use super::compression::CompressionType;
-use super::message_set::{compressed, entry};
+use super::message_set::{compressed, entry, to_magic_0};
 use super::records::{self, LOG_APPEND_TIME, Record, RecordsError, build};
 use crate::command::ProducerRecord;
 use crate::ids::Offset;
@@ -89,6 +91,18 @@ pub fn down_for_reader(batches: Vec<RecordBatch>, from: Offset) -> Result<Vec<Re
         converted.extend(entries.into_iter().map(|entry| entry.converted_from(&batch)));
     }
     Ok(converted)
+}
+
+/// Down-converts entries of format v1 to magic 0, for a client that uses Fetch version 0 or 1.
+///
+/// # Errors
+/// Returns an error if a compressed entry cannot be decoded.
+pub(crate) fn down_to_magic_0(entries: Vec<RecordBatch>) -> Result<Vec<RecordBatch>, RecordsError> {
+    let convert = |entry: &RecordBatch| {
+        let converted = to_magic_0(entry).ok_or(RecordsError::Corrupt)?;
+        Ok(converted.converted_from(entry.stands_for().unwrap_or(entry)))
+    };
+    entries.iter().map(convert).collect()
 }
 
 /// Undoes the down-conversion of fetched records: replaces them with the original batches from the broker's log. The
@@ -191,6 +205,21 @@ mod tests {
         let mut read = down_for_reader(set.clone(), Offset(0)).expect("decodable");
         as_in_the_log(&mut read);
         assert_eq!(read, set);
+    }
+
+    #[test]
+    fn magic_0_keeps_offsets_and_values_with_every_codec() {
+        for compression in &CompressionType::ALL[..4] {
+            let batch = records::compressed(&in_log(None), *compression);
+            let mut read = down_for_reader(vec![batch.clone()], Offset(7)).and_then(down_to_magic_0).unwrap();
+            let bytes = |entry: &RecordBatch| [&entry.header.encode()[..18], &entry.records].concat();
+            let sent = message_set::read_all(&read.iter().flat_map(bytes).collect());
+            let got = sent.iter().flat_map(RecordBatch::records).map(Result::unwrap);
+            let expected = batch.records().map(|it| Record { timestamp: Timestamp::NONE, ..it.unwrap() });
+            assert!(got.eq(expected), "{compression:?}");
+            as_in_the_log(&mut read);
+            assert_eq!(read, [batch]);
+        }
     }
 
     #[test]

@@ -19,10 +19,11 @@
 //! offsets are relative to the first record (magic 1, KIP-31) or are absolute (magic 0). The header does not store the
 //! number of inner records, so reading a compressed entry from disk requires decompressing it (`with_range`).
 //!
-//! Left out: writing magic 0. Conversion to and from v2 is in [`super::conversion`].
+//! Magic 0 is written only for consumers that use Fetch version 0 or 1. Conversion to and from v2 is in
+//! [`super::conversion`].
 
 use super::batch::{BatchHeader, RecordBatch};
-use super::compression::CompressionType;
+use super::compression::{CompressionType, Lz4Checksum};
 use super::records::{COMPRESSION, LOG_APPEND_TIME, Record, seal, unpacked};
 use crate::command::ProducerRecord;
 use crate::disk::HEADER_LENGTH;
@@ -123,6 +124,45 @@ pub(super) fn compressed(entries: &[RecordBatch], compression: CompressionType) 
     wrapper.header.last_offset_delta = last_offset_delta;
     wrapper.header.records_count = entries.len() as i32;
     wrapper
+}
+
+/// Converts an entry to magic 0, which has no timestamp (`RecordsUtil.downConvert`). Returns `None` if the entry is
+/// malformed.
+pub(super) fn to_magic_0(wrapper: &RecordBatch) -> Option<RecordBatch> {
+    let converted = |entry: &RecordBatch| {
+        let (attributes, none) = (entry.header.attributes & COMPRESSION, Timestamp::NONE);
+        let header =
+            BatchHeader { magic: 0, attributes, base_timestamp: none, max_timestamp: none, ..entry.header };
+        seal(header, entry.records.clone())
+    };
+    let compression = CompressionType::of(wrapper.header.attributes)?;
+    if compression == CompressionType::None {
+        return Some(converted(wrapper));
+    }
+    let mut bytes = Vec::new();
+    for inner in of_records(&open(wrapper)?, 0, CompressionType::None).iter().map(converted) {
+        bytes.extend_from_slice(&inner.header.encode()[..inner.header.length()]);
+        bytes.extend_from_slice(&inner.records);
+    }
+    let mut packed = compression.compress(&bytes);
+    if compression == CompressionType::Lz4 {
+        Lz4Checksum::OfMagic0.write(&mut packed)?;
+    }
+    let body = entry(Offset::ZERO, 0, Timestamp::NONE, None, Some(&packed)).records;
+    Some(converted(&RecordBatch::with_known_range(wrapper.header, body)))
+}
+
+/// Returns the compressed bytes in a wrapper entry, in the standard format of their codec.
+pub(super) fn packed(wrapper: &RecordBatch) -> Option<Bytes> {
+    let packed = decode_record(wrapper)?.value?;
+    if wrapper.header.magic > 0
+        || CompressionType::of(wrapper.header.attributes) != Some(CompressionType::Lz4)
+    {
+        return Some(packed);
+    }
+    let mut frame = packed.to_vec();
+    Lz4Checksum::Standard.write(&mut frame)?;
+    Some(frame.into())
 }
 
 /// Decompresses and decodes the records of a compressed entry. Returns `None` if the entry is malformed.

@@ -9,6 +9,7 @@
 //! - [`segment`] and [`index`]: the files of a log. [`batch_index`]: the in-memory index of its batches.
 //! - The private modules `validation`, `retention` and `cleaner`: checking records against the topic's settings,
 //!   deleting old segments, and compaction.
+//! - [`ClientRecords`]: parsing and validating the record bytes that a real client sends.
 //! - [`recovery`]: loading a log, and recovering it after a crash.
 //! - [`producer_state`]: the state of idempotent producers. `open_transactions` and [`transaction_index`]: their open
 //!   and aborted transactions.
@@ -23,6 +24,7 @@ pub mod batch;
 pub mod batch_index;
 pub mod checkpoint;
 mod cleaner;
+mod client_records;
 pub mod compression;
 pub mod conversion;
 mod deleted_files;
@@ -49,6 +51,7 @@ mod validation;
 pub mod varint;
 
 pub use cleaner::{Cleanable, CleanerStep, Removal, RemovedRecord};
+pub use client_records::ClientRecords;
 pub(crate) use future::CopyError;
 pub use retention::{DeletedSegments, RetentionLimit};
 pub use validation::InvalidRecords;

@@ -72,7 +72,7 @@ pub enum LogError {
         timestamp: Timestamp,
     },
     /// A batch failed the checks against the producer state: its sequence number is out of order, or the epoch of its
-    /// producer or coordinator is stale.
+    /// producer or coordinator is stale. Also the error of a placeholder for invalid records (`RecordSet::refused`).
     Sequence(KafkaError),
     /// The disk failed.
     Disk(DiskError),

@@ -126,6 +126,34 @@ impl PartitionLog {
         batches_of(&self.batches, segment.base, self.segment_of(segment.base).1)
     }
 
+    /// Returns the offset of the first record with the log's largest timestamp, and that timestamp (KIP-734). As in
+    /// Kafka, the record may be below the log start offset.
+    pub(crate) fn offset_of_max_timestamp(
+        &self,
+        disk: &mut dyn Disk,
+    ) -> Result<Option<(Offset, Timestamp)>, LogError> {
+        let infos = self.batches.infos().iter().enumerate();
+        let newest = infos.min_by_key(|(_, info)| std::cmp::Reverse(info.max_timestamp));
+        let Some((number, info)) = newest.filter(|(_, info)| info.max_timestamp > Timestamp::NONE) else {
+            return Ok(None);
+        };
+        for record in self.read_batch(self.segment_of(info.base_offset).0, number, disk)?.records() {
+            let record = record.map_err(|_: RecordsError| LogError::Corrupt)?;
+            if record.timestamp == info.max_timestamp {
+                return Ok(Some((record.offset, record.timestamp)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the offsets at which segments start and at which the log ends, oldest first. Each has the time at which
+    /// its segment was last modified, and the log end offset has the time `wall` (`legacyFetchOffsetsBefore`).
+    pub(crate) fn segment_boundaries(&self, wall: Timestamp, disk: &dyn Disk) -> Vec<(Offset, Timestamp)> {
+        let starts =
+            self.segments().map(|segment| (segment.base.max(self.start), disk.modified(segment.log)));
+        starts.chain((self.active.size > 0).then_some((self.end, wall))).collect()
+    }
+
     /// Returns the first offset whose timestamp is at or after `timestamp`, with that record's timestamp.
     ///
     /// As in Kafka, only the first segment whose largest timestamp is high enough is searched. Nothing is found if

@@ -128,7 +128,7 @@ pub fn unpacked(batch: &RecordBatch) -> Option<(Bytes, Bytes)> {
     let compression = CompressionType::of(batch.header.attributes)?;
     let packed = match batch.header.magic {
         _ if compression == CompressionType::None => return None,
-        ..2 => message_set::decode_record(batch)?.value?,
+        ..2 => message_set::packed(batch)?,
         _ => batch.records.clone(),
     };
     let before = compression.decompress(&packed)?;
@@ -323,7 +323,7 @@ fn decode(header: &BatchHeader, body: &Bytes) -> Option<Record> {
     for _ in 0..count {
         let name = read_sized(body, &mut input)??;
         let value = read_sized(body, &mut input)?;
-        headers.push((String::from_utf8(name.to_vec()).ok()?, value));
+        headers.push((header_name(name.to_vec()), value));
     }
     if !input.is_empty() {
         return None;
@@ -337,6 +337,12 @@ fn decode(header: &BatchHeader, body: &Bytes) -> Option<Record> {
         value,
         headers,
     })
+}
+
+/// Decodes the name of a record header. As in Kafka, bytes that are not UTF-8 become replacement characters.
+fn header_name(bytes: Vec<u8>) -> String {
+    String::from_utf8(bytes)
+        .unwrap_or_else(|invalid| String::from_utf8_lossy(invalid.as_bytes()).into_owned())
 }
 
 /// Reads a length-prefixed byte string. Returns `None` if the input is malformed, and `Some(None)` if the string is

@@ -82,7 +82,8 @@ pub struct AbortedTransaction {
 pub struct FetchRequest {
     /// The consumer's isolation level.
     pub isolation: IsolationLevel,
-    /// The broker epoch of the follower that sends the Fetch request. Set only in KRaft clusters (KIP-903).
+    /// The broker epoch of the follower that sends the Fetch request. Set only in KRaft clusters (KIP-903). A real
+    /// client's request has [`FetchRequest::REAL_CLIENT`].
     pub replica_epoch: Option<BrokerEpoch>,
     /// The fetching follower, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
@@ -161,8 +162,8 @@ pub struct FetchedPartition {
     pub error: Option<KafkaError>,
     /// The leader's high watermark, or [`Offset::NONE`] if the response has an error for this partition.
     pub high_watermark: Offset,
-    /// The last stable offset: all transactions below it are committed or aborted. Set only for `read_committed`
-    /// fetches.
+    /// The last stable offset: all transactions below it are committed or aborted. Set for real clients, and for
+    /// `read_committed` fetches.
     pub last_stable_offset: Option<Offset>,
     /// The aborted transactions among the returned records. Only for `read_committed` fetches.
     pub aborted: Vec<AbortedTransaction>,
@@ -229,6 +230,11 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
+    /// The `replica_epoch` of a consumer on the wire. The broker sends such a consumer the last stable offset with
+    /// every isolation level. Simulated consumers have no `replica_epoch`, and read that offset only with
+    /// `read_committed`.
+    pub const REAL_CLIENT: Option<BrokerEpoch> = Some(BrokerEpoch(-1));
+
     /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
         self.keep_to(version);

@@ -12,7 +12,8 @@
 //! | current_leader_epoch  | 4 (KIP-320) | fences a request if the two sides disagree on the leader epoch  |
 //! | response.leader_epoch | 4 (KIP-320) | the leader epoch of the returned offset                         |
 //!
-//! Version 5 may return OFFSET_NOT_AVAILABLE (KIP-207). Left out: the additions of versions 6 and up.
+//! Version 5 may return OFFSET_NOT_AVAILABLE (KIP-207). Versions 7 and up add further special timestamps. Version 0
+//! returns several offsets, and has its own messages ([`super::segment_offsets`]).
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -46,6 +47,14 @@ pub enum OffsetQuery {
     Latest,
     /// Looks up the offset of the first record whose timestamp is greater than or equal to the given timestamp.
     AtOrAfter(Timestamp),
+}
+
+impl OffsetQuery {
+    /// Looks up the first record with the largest timestamp (timestamp -3 in ListOffsets, KIP-734).
+    pub const MAX_TIMESTAMP: OffsetQuery = OffsetQuery::AtOrAfter(Timestamp(-3));
+    /// Looks up the last offset in tiered storage (timestamp -5 in ListOffsets, KIP-1005). Simulated brokers have no
+    /// tiered storage, so there is no such offset.
+    pub const LATEST_TIERED: OffsetQuery = OffsetQuery::AtOrAfter(Timestamp(-5));
 }
 
 /// A ListOffsets request.

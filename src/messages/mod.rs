@@ -80,6 +80,7 @@ pub mod offsets_for_leader_epoch;
 pub mod produce;
 pub mod remove_raft_voter;
 pub mod schema;
+pub mod segment_offsets;
 pub mod stop_replica;
 pub mod sync_group;
 pub mod txn_offset_commit;
@@ -415,6 +416,8 @@ apis! {
 
     [complete forms]
     // Records.
+    /// A client lists the offsets at which segments start, with version 0 of ListOffsets.
+    segment_offsets: SegmentOffsets(SegmentOffsetsRequest, SegmentOffsetsResponse) of ListOffsets;
 
     // Topics and cluster metadata.
     /// Metadata with topic ids, automatic topic creation, the cluster id and offline replicas.

@@ -21,6 +21,10 @@ pub(crate) struct Cluster {
     names: BTreeSet<&'static str>,
     /// The name of each topic id that a response has contained. A client has no other source of topic ids.
     topics_by_id: BTreeMap<TopicId, Topic>,
+    /// The ids that responses have contained for each topic name, oldest first.
+    ids_by_topic: BTreeMap<Topic, Vec<TopicId>>,
+    /// The largest number of partitions that a Metadata response has listed for each topic id.
+    partition_counts: BTreeMap<TopicId, usize>,
 }
 
 /// The header of a request, and the broker that receives it.
@@ -78,7 +82,25 @@ impl Context<'_> {
 
     /// Remembers a topic id that a response contains.
     pub fn learn_topic_id(&mut self, topic: Topic, id: TopicId) {
-        self.cluster.topics_by_id.insert(id, topic);
+        if self.cluster.topics_by_id.insert(id, topic).is_none() {
+            self.cluster.ids_by_topic.entry(topic).or_default().push(id);
+        }
+    }
+
+    /// Returns the ids that responses have contained for a topic name, oldest first.
+    pub fn ids_of(&self, topic: Topic) -> &[TopicId] {
+        self.cluster.ids_by_topic.get(&topic).map_or(&[], Vec::as_slice)
+    }
+
+    /// Remembers how many partitions a Metadata response lists for a topic id.
+    pub fn learn_partition_count(&mut self, id: TopicId, count: usize) {
+        let known = self.cluster.partition_counts.entry(id).or_default();
+        *known = count.max(*known);
+    }
+
+    /// Returns whether a Metadata response has listed this partition of a topic id.
+    pub fn has_listed_partition(&self, id: TopicId, partition: i32) -> bool {
+        usize::try_from(partition).is_ok_and(|number| Some(&number) < self.cluster.partition_counts.get(&id))
     }
 
     /// Returns the advertised host and port of a broker, or an empty host and -1 for any other node.

@@ -66,6 +66,8 @@ pub fn request(request: &Request, era: &Era) -> String {
             let query = match query {
                 OffsetQuery::Earliest => "earliest".to_owned(),
                 OffsetQuery::Latest => "latest".to_owned(),
+                &OffsetQuery::MAX_TIMESTAMP => "offset of the largest timestamp".to_owned(),
+                &OffsetQuery::LATEST_TIERED => "latest offset in tiered storage".to_owned(),
                 OffsetQuery::AtOrAfter(timestamp) => {
                     format!("first offset at or after timestamp {}", timestamp.0)
                 }

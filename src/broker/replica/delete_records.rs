@@ -55,7 +55,10 @@ struct PartitionStatus {
 
 impl Delayed for DelayedDeleteRecords {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        self.partitions.iter().map(|status| status.partition)
+        // The purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+        let known =
+            self.partitions.iter().filter(|it| it.outcome != Err(KafkaError::UnknownTopicOrPartition));
+        known.map(|status| status.partition)
     }
 }
 

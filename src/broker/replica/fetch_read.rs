@@ -17,13 +17,16 @@ use crate::log::compression::CompressionType;
 use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
 use crate::messages::fetch::{
-    CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition, IsolationLevel,
+    CARRIES_V2, DivergingEpoch, FetchPartition, FetchRequest, FetchResponse, FetchedPartition, IsolationLevel,
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::earliest_epoch;
 use crate::rules::preferred_replica::Candidate;
 use crate::rules::unassigned_replica::Stranger;
+
+/// The first Fetch version whose responses carry message format v1 (KIP-32).
+const CARRIES_V1: i16 = 2;
 
 /// The first Fetch version whose clients can decompress zstd (KIP-110).
 const CARRIES_ZSTD: i16 = 10;
@@ -313,13 +316,17 @@ impl ReplicaManager {
         }
         // Down-convert the records if the Fetch version predates message format v2. Pairing the request's and the
         // response's partitions by position is safe: those versions have no fetch sessions, so no partition is omitted.
-        if fetch.version < CARRIES_V2 && self.converts {
+        if fetch.version < CARRIES_V2 && (self.converts || fetch.version < CARRIES_V1) {
             for (requested, fetched) in fetch.requested.partitions.iter().zip(&mut partitions) {
                 let mut records = std::mem::take(&mut fetched.records);
                 // Drop transaction markers, because message format v1 cannot represent them
                 // (`RecordsUtil.downConvert`).
                 records.retain(|batch| batch.header.magic < 2 || batch.header.attributes & CONTROL == 0);
-                match conversion::down_for_reader(records, requested.fetch_offset) {
+                let mut converted = conversion::down_for_reader(records, requested.fetch_offset);
+                if fetch.version < CARRIES_V1 {
+                    converted = converted.and_then(conversion::down_to_magic_0);
+                }
+                match converted {
                     Ok(entries) => fetched.records = entries,
                     Err(error) => {
                         let error = match error {
@@ -406,8 +413,15 @@ impl ReplicaManager {
             }
             _ => Vec::new(),
         };
+        let last_stable_offset = match state.committed_only {
+            true => Some(state.limit),
+            false if fetch.request.replica_epoch == FetchRequest::REAL_CLIENT => {
+                self.partition(requested.partition).map(|it| it.log.last_stable_offset(state.high_watermark))
+            }
+            false => None,
+        };
         FetchedPartition {
-            last_stable_offset: state.committed_only.then_some(state.limit),
+            last_stable_offset,
             aborted,
             partition: requested.partition,
             error: None,

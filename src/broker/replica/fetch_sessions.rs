@@ -38,8 +38,11 @@ use std::sync::Arc;
 /// The time after which a session may be evicted (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
 const EVICTION_AGE: Micros = Micros::from_millis(120_000);
 
-/// An upper bound on the number of partitions of one topic in a simulated cluster.
-const MAX_PARTITIONS: i32 = 1 << 20;
+/// The partition numbers that are small enough to be used as array indexes.
+const DENSE_PARTITIONS: std::ops::Range<i32> = 0..256;
+
+/// The most partitions in a consumer's session. A session that grows beyond this limit is closed. Kafka has no limit.
+const MOST_PARTITIONS: usize = 20_000;
 
 /// A broker's cache of fetch sessions.
 ///
@@ -53,8 +56,7 @@ const MAX_PARTITIONS: i32 = 1 << 20;
 pub(in crate::broker) struct FetchSessions {
     /// The sessions, by session id.
     sessions: BTreeMap<i32, FetchSession>,
-    /// The ids of the sessions that contain each partition.
-    readers: PartitionMap<Vec<i32>>,
+    readers: Readers,
     /// The fetch sessions that hold a follower's last fetch time which has not been copied to the leader's state for
     /// each partition yet. Each entry is (follower id, session id).
     deferred: Vec<(BrokerId, i32)>,
@@ -143,7 +145,7 @@ impl FetchSessions {
     pub fn new(config: &BrokerConfig, rules: &Rules) -> FetchSessions {
         FetchSessions {
             sessions: BTreeMap::new(),
-            readers: PartitionMap::default(),
+            readers: Readers::default(),
             deferred: Vec::new(),
             slots: config.fetch_sessions as usize,
             epochs: rules.session_epochs,
@@ -194,17 +196,18 @@ impl FetchSessions {
                         session
                             .partitions
                             .push(CachedPartition { applied_requests, ..CachedPartition::new(requested) });
-                        add_reader(&mut self.readers, requested.partition, metadata.session);
+                        self.readers.add(requested.partition, metadata.session);
                     }
                 }
             }
             let forgets = !request.forgotten.is_empty();
             if forgets {
                 session.partitions.retain(|known| !request.forgotten.contains(&known.requested.partition));
-                request
-                    .forgotten
-                    .iter()
-                    .for_each(|gone| remove_reader(&mut self.readers, *gone, metadata.session));
+                request.forgotten.iter().for_each(|gone| self.readers.remove(*gone, metadata.session));
+            }
+            if session.partitions.len() > MOST_PARTITIONS && !session.is_privileged {
+                self.end(metadata.session);
+                return Err(KafkaError::FetchSessionIdNotFound);
             }
             if forgets || session.partitions.len() != before {
                 session.watched = session.partitions.iter().map(|known| known.requested.partition).collect();
@@ -255,7 +258,7 @@ impl FetchSessions {
                 let partitions: Vec<CachedPartition> = partitions.collect();
                 response.session = self.new_id(env.entropy);
                 for known in &partitions {
-                    add_reader(&mut self.readers, known.requested.partition, response.session);
+                    self.readers.add(known.requested.partition, response.session);
                 }
                 let session = FetchSession {
                     is_privileged,
@@ -295,10 +298,7 @@ impl FetchSessions {
             self.deferred.iter().all(|(_, session)| *session != id),
             "fetch session {id} has a deferred fetch time"
         );
-        session
-            .partitions
-            .iter()
-            .for_each(|known| remove_reader(&mut self.readers, known.requested.partition, id));
+        session.partitions.iter().for_each(|known| self.readers.remove(known.requested.partition, id));
     }
 
     /// Marks the partitions without new data as idle, so that later fetches in this fetch session can skip them.
@@ -524,20 +524,36 @@ impl CachedPartition {
     }
 }
 
-/// Adds a fetch session to `readers`, which maps each partition to the sessions that contain it. The map is used to
-/// tell the sessions when a partition changes.
-///
-/// Ignores a partition number outside `0..MAX_PARTITIONS`, because a huge number would make the map huge. Such a
-/// partition cannot exist, so it never changes.
-fn add_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
-    if (0..MAX_PARTITIONS).contains(&partition.partition) {
-        readers.get_or_insert_with(partition, Vec::new).push(session);
-    }
+/// The ids of the fetch sessions that contain each partition. They are notified when the partition changes.
+#[derive(Clone, Default, Debug)]
+struct Readers {
+    /// The partitions with numbers in `DENSE_PARTITIONS`.
+    dense: PartitionMap<Vec<i32>>,
+    /// All other partitions. A session can contain any partition number, because the partition need not exist.
+    sparse: BTreeMap<TopicPartition, Vec<i32>>,
 }
 
-fn remove_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
-    if let Some(ids) = readers.get_mut(partition) {
-        ids.retain(|id| *id != session);
+impl Readers {
+    #[inline]
+    fn get(&self, partition: TopicPartition) -> Option<&Vec<i32>> {
+        self.dense.get(partition).or_else(|| self.sparse.get(&partition))
+    }
+
+    fn add(&mut self, partition: TopicPartition, session: i32) {
+        match DENSE_PARTITIONS.contains(&partition.partition) {
+            true => self.dense.get_or_insert_with(partition, Vec::new).push(session),
+            false => self.sparse.entry(partition).or_default().push(session),
+        }
+    }
+
+    fn remove(&mut self, partition: TopicPartition, session: i32) {
+        if let Some(ids) = self.dense.get_mut(partition).or_else(|| self.sparse.get_mut(&partition)) {
+            ids.retain(|id| *id != session);
+            if ids.is_empty() {
+                self.dense.remove(partition);
+                self.sparse.remove(&partition);
+            }
+        }
     }
 }
 
@@ -611,7 +627,7 @@ mod tests {
             let mut env = TestEnv::new();
             let mut sessions = FetchSessions {
                 sessions: BTreeMap::new(),
-                readers: PartitionMap::default(),
+                readers: Readers::default(),
                 deferred: Vec::new(),
                 slots: 1,
                 epochs: SessionEpochs::Kept,

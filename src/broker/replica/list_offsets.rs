@@ -10,13 +10,14 @@
 //! - From 2.2 on, a new leader gives clients no latest offset until its high watermark has reached the start of its
 //!   epoch (rule `end-offset`).
 //!
-//! Left out: versions 0 (several offsets) and 7 (the largest timestamp, KIP-734).
+//! Version 0 has no lookup by record timestamp. It lists segment boundaries instead.
 
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, ListedOffset, OffsetQuery};
+use crate::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::time::Timestamp;
@@ -73,6 +74,38 @@ impl ReplicaManager {
         self.reply(reply_to, ListOffsetsResponse { partitions }, env);
     }
 
+    /// Handles a client's ListOffsets request of version 0 (`Partition.legacyFetchOffsetsForTimestamp`).
+    pub(in crate::broker) fn on_segment_offsets(
+        &self,
+        reply_to: ReplyTo,
+        request: &SegmentOffsetsRequest,
+        env: &mut Env<'_>,
+    ) {
+        let list = |tp: TopicPartition, query: OffsetQuery, most: usize| {
+            let partition = self.hosted(tp)?;
+            partition.serves(&self.era.rules, None, true)?;
+            let boundaries = partition.log.segment_boundaries(env.wall, &*env.disk);
+            let count = match query {
+                OffsetQuery::Earliest => 1,
+                OffsetQuery::Latest => boundaries.len(),
+                OffsetQuery::AtOrAfter(before) => boundaries
+                    .iter()
+                    .rposition(|(_, modified)| *modified <= before)
+                    .map_or(0, |last| last + 1),
+            };
+            let mut offsets: Vec<Offset> =
+                boundaries[..count].iter().rev().take(most).map(|it| it.0).collect();
+            let unreadable = offsets.partition_point(|offset| *offset > partition.high_watermark);
+            offsets.splice(..unreadable, (unreadable > 0).then_some(partition.high_watermark));
+            Ok(offsets)
+        };
+        if !self.is_halted() {
+            let partitions =
+                request.partitions.iter().map(|&(tp, query, most)| (tp, list(tp, query, most))).collect();
+            self.reply(reply_to, SegmentOffsetsResponse { partitions }, env);
+        }
+    }
+
     fn list_offset(
         &mut self,
         tp: TopicPartition,
@@ -114,9 +147,14 @@ impl ReplicaManager {
                 let epoch = log.epochs().first().filter(|entry| entry.start <= start);
                 Ok(listed(start, Timestamp::NONE, epoch.map(|entry| entry.epoch)))
             }
+            OffsetQuery::LATEST_TIERED => Ok(listed(Offset::NONE, Timestamp::NONE, None)),
             OffsetQuery::AtOrAfter(timestamp) => {
                 let limit = rules.offset_by_time.limit(readable, limit);
-                let found = match log.offset_for_timestamp(timestamp, &mut *env.disk) {
+                let found = match query {
+                    OffsetQuery::MAX_TIMESTAMP => log.offset_of_max_timestamp(&mut *env.disk),
+                    _ => log.offset_for_timestamp(timestamp, &mut *env.disk),
+                };
+                let found = match found {
                     Ok(found) => found.filter(|(offset, _)| *offset < limit),
                     Err(error) => return Err(self.replica_error(tp, error)),
                 };

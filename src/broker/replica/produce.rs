@@ -18,7 +18,7 @@
 //!
 //! This broker's coordinators append through the same path, as with `acks=all`, and get a result instead of a response.
 //!
-//! Left out: record errors (KIP-467), conversion of old formats.
+//! Left out: record errors (KIP-467).
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::purgatory::Delayed;
@@ -107,7 +107,9 @@ enum AppendResult {
 
 impl Delayed for DelayedProduce {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        self.batches.iter().map(|batch| batch.outcome.partition)
+        // The purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+        let outcomes = self.batches.iter().map(|batch| &batch.outcome);
+        outcomes.filter(|it| it.result != Err(KafkaError::UnknownTopicOrPartition)).map(|it| it.partition)
     }
 }
 

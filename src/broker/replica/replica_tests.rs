@@ -5,5 +5,6 @@ mod deleting;
 mod isolation;
 mod isr;
 mod reading;
+mod real_clients;
 mod sessions;
 mod writing;

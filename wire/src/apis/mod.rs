@@ -1,7 +1,14 @@
 //! The APIs that real clients can use, and how each is translated.
 
 pub(crate) mod api_versions;
+mod fetch;
+mod list_offsets;
 mod metadata;
+mod offset_for_leader_epoch;
+mod partitions;
+mod produce;
+#[cfg(test)]
+mod records_tests;
 mod topics;
 
 use crate::Refusal;
@@ -15,7 +22,10 @@ use std::ops::RangeInclusive;
 /// All APIs that are offered to clients.
 const APIS: &[Api] = &[
     // Records.
-
+    Api::new(ApiKey::Produce, produce::translate).offered_from(0),
+    Api::new(ApiKey::Fetch, fetch::translate),
+    Api::new(ApiKey::ListOffsets, list_offsets::translate),
+    Api::new(ApiKey::OffsetsForLeaderEpoch, offset_for_leader_epoch::translate),
     // Topics and cluster metadata.
     Api::new(ApiKey::ApiVersions, api_versions::translate),
     Api::new(ApiKey::Metadata, metadata::metadata),

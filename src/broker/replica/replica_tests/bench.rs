@@ -202,6 +202,7 @@ impl Bench {
                 let request = request.for_version(version);
                 manager.on_offsets_for_leader_epoch(reply_to, from, version, request, &mut env);
             }
+            Request::SegmentOffsets(request) => manager.on_segment_offsets(reply_to, &request, &mut env),
             Request::DeleteRecords(request) => manager.on_delete_records(reply_to, request, &mut env),
             _ => unreachable!("the replica manager does not handle this request"),
         }

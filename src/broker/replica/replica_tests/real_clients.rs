@@ -1,0 +1,136 @@
+//! Tests of requests that only real clients send.
+
+use super::bench::{Bench, t};
+use crate::command::ProducerRecord;
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, Offset, TopicPartition};
+use crate::log::batch::{RecordBatch, RecordSet};
+use crate::log::records;
+use crate::messages::Response;
+use crate::messages::delete_records::DeleteRecordsRequest;
+use crate::messages::fetch::{FetchMetadata, FetchRequest};
+use crate::messages::list_offsets::{ListOffsetsRequest, OffsetQuery};
+use crate::messages::produce::{Acks, ProduceRequest};
+use crate::messages::segment_offsets::SegmentOffsetsRequest;
+use crate::time::{Micros, Timestamp};
+
+const TIMEOUT: Micros = Micros::from_millis(1000);
+
+fn leader(release: &str, isr: &[i32]) -> Bench {
+    let mut broker = Bench::new(release);
+    broker.lead(t(0), 1, isr);
+    broker
+}
+
+fn timed(timestamps: &[i64]) -> RecordBatch {
+    let record = ProducerRecord { key: None, value: Some("v".into()), headers: Vec::new() };
+    records::build(&timestamps.iter().map(|at| (Timestamp(*at), record.clone())).collect::<Vec<_>>())
+}
+
+fn send(broker: &mut Bench, acks: Acks, partitions: Vec<(TopicPartition, RecordSet)>) -> u32 {
+    let request =
+        ProduceRequest { transactional_id: None, acks, timeout: TIMEOUT, partitions, topic_ids: Vec::new() };
+    broker.send(request.into())
+}
+
+fn write(broker: &mut Bench, records: impl Into<RecordSet>) -> Option<Result<Offset, KafkaError>> {
+    let number = send(broker, Acks::Leader, vec![(t(0), records.into())]);
+    broker.produced(number)
+}
+
+fn list(broker: &mut Bench, query: OffsetQuery) -> (i64, i64) {
+    let partitions = vec![(t(0), query, None)];
+    let request = ListOffsetsRequest { isolation: Default::default(), replica: BrokerId::NONE, partitions };
+    let number = broker.send(request.into());
+    let Some(Response::ListOffsets(response)) = broker.answer(number) else { panic!("no response") };
+    response.partitions[0].1.map(|listed| (listed.offset.0, listed.timestamp.0)).unwrap()
+}
+
+#[test]
+fn only_the_leader_reports_the_error_of_refused_records() {
+    let mut broker = leader("3.9", &[1]);
+    for error in [KafkaError::InvalidRecord, KafkaError::KafkaStorageError] {
+        assert_eq!(write(&mut broker, RecordSet::refused(error)), Some(Err(error)));
+    }
+    assert_eq!(write(&mut broker, timed(&[1])), Some(Ok(Offset(0))));
+    broker.follow(t(0), 2, 2);
+    let refused = RecordSet::refused(KafkaError::InvalidRecord);
+    assert_eq!(write(&mut broker, refused), Some(Err(KafkaError::NotLeaderOrFollower)));
+}
+
+#[test]
+fn waiting_requests_and_sessions_accept_any_partition_number() {
+    for unknown in [t(-1), t(2_000_000_000)] {
+        let mut broker = leader("3.9", &[1, 2]);
+        let both = vec![(t(0), timed(&[1]).into()), (unknown, timed(&[1]).into())];
+        let produce = send(&mut broker, Acks::All, both);
+        broker.fetch(2, t(0), 1);
+        assert_eq!(broker.produced(produce), Some(Ok(Offset(0))));
+        let partitions = vec![(t(0), Offset(1)), (unknown, Offset(1))];
+        let delete = broker.send(DeleteRecordsRequest { partitions, timeout: TIMEOUT }.into());
+        broker.pass(2000);
+        assert!(broker.answer(delete).is_some());
+        let session = Some(FetchMetadata::INITIAL);
+        let fetch = broker
+            .send(FetchRequest { session, ..Bench::fetch_request(-1, Bench::asked(unknown, 0)) }.into());
+        assert_eq!(broker.fetched(fetch).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
+    }
+}
+
+#[test]
+fn extreme_sequence_numbers_timestamps_and_offsets_do_not_overflow() {
+    let mut broker = leader("3.9", &[1]);
+    let wrapping = records::numbered(&timed(&[i64::MIN, i64::MAX, 0]), (i64::MAX, i16::MAX), i32::MAX);
+    assert_eq!(write(&mut broker, wrapping.clone()), Some(Ok(Offset(0))));
+    assert_eq!(write(&mut broker, wrapping), Some(Ok(Offset(0))), "a duplicate");
+    let next = |sequence| records::numbered(&timed(&[i64::MIN]), (i64::MAX, i16::MAX), sequence);
+    assert_eq!(write(&mut broker, next(i32::MAX - 1)), Some(Err(KafkaError::OutOfOrderSequenceNumber)));
+    assert_eq!(write(&mut broker, next(2)), Some(Ok(Offset(3))));
+    for offset in [i64::MIN, -1, i64::MAX] {
+        assert_eq!(broker.read(-1, t(0), offset).0, Some(KafkaError::OffsetOutOfRange));
+    }
+    assert_eq!(list(&mut broker, OffsetQuery::AtOrAfter(Timestamp(i64::MAX))), (1, i64::MAX));
+}
+
+#[test]
+fn a_real_client_gets_the_last_stable_offset_with_read_uncommitted() {
+    let mut broker = leader("3.9", &[1]);
+    write(&mut broker, timed(&[1]));
+    write(&mut broker, records::transactional(&timed(&[1]), (7, 0)));
+    for (replica_epoch, expected) in [(None, None), (FetchRequest::REAL_CLIENT, Some(Offset(1)))] {
+        let fetch = broker
+            .send(FetchRequest { replica_epoch, ..Bench::fetch_request(-1, Bench::asked(t(0), 0)) }.into());
+        let fetched = broker.fetched(fetch).unwrap();
+        assert_eq!((fetched.last_stable_offset, fetched.records.len()), (expected, 2));
+    }
+}
+
+#[test]
+fn list_offsets_finds_the_first_record_with_the_largest_timestamp() {
+    let mut broker = leader("3.9", &[1]);
+    assert_eq!(list(&mut broker, OffsetQuery::MAX_TIMESTAMP), (-1, -1));
+    for timestamps in [&[5][..], &[6, 9, 9], &[9, 2]] {
+        write(&mut broker, timed(timestamps));
+    }
+    assert_eq!(list(&mut broker, OffsetQuery::MAX_TIMESTAMP), (2, 9));
+    assert_eq!(list(&mut broker, OffsetQuery::LATEST_TIERED), (-1, -1));
+}
+
+#[test]
+fn list_offsets_version_0_stops_at_the_high_watermark() {
+    let mut broker = leader("2.8", &[1, 2]);
+    write(&mut broker, timed(&[1]));
+    write(&mut broker, timed(&[1]));
+    broker.fetch(2, t(0), 1);
+    for (query, most, expected) in [
+        (OffsetQuery::Latest, 1, vec![Offset(1)]),
+        (OffsetQuery::Latest, 9, vec![Offset(1), Offset(0)]),
+        (OffsetQuery::Earliest, 9, vec![Offset(0)]),
+        (OffsetQuery::AtOrAfter(Timestamp(-9)), 9, vec![]),
+    ] {
+        let number =
+            broker.send_version(SegmentOffsetsRequest { partitions: vec![(t(0), query, most)] }.into(), 0);
+        let Some(Response::SegmentOffsets(response)) = broker.answer(number) else { panic!("no response") };
+        assert_eq!(response.partitions, [(t(0), Ok(expected))], "{query:?}");
+    }
+}

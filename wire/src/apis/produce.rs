@@ -1,0 +1,155 @@
+//! Produce: a client's record bytes become validated record sets.
+//!
+//! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the refusal
+//! appears in the story.
+//!
+//! Left out: the record errors and the error message of version 8 (KIP-467); writes to internal topics with the
+//! `client.id` `__admin_client`.
+
+use super::Translation;
+use super::partitions::{Layout, Leaders, Requested, keep_last};
+use crate::Refusal;
+use crate::context::Context;
+use crate::value::Struct;
+use kafka::era::Release;
+use kafka::error::{ErrorCode, KafkaError};
+use kafka::log::ClientRecords;
+use kafka::log::batch::RecordSet;
+use kafka::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
+use kafka::messages::{ApiKey, Response};
+use kafka::time::Micros;
+use std::collections::{BTreeMap, BTreeSet};
+
+const REQUEST: Layout = Layout {
+    topics: "TopicData",
+    name: "Name",
+    partitions: "PartitionData",
+    number: "Index",
+    has_ids: Some(13),
+};
+const RESPONSE: Layout = Layout { topics: "Responses", partitions: "PartitionResponses", ..REQUEST };
+
+/// The releases that check the number and format of batches while they parse the request, and so close the connection.
+const CHECKS_BATCHES_WHEN_PARSING: &[(Release, Release)] =
+    &[(Release::new_0(11, 0, 0), Release::new(2, 1, 1))];
+/// The releases that refuse a request with the batches of several transactional producers.
+const CHECKS_SINGLE_PRODUCER: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
+/// The releases that send NOT_LEADER_OR_FOLLOWER instead of KAFKA_STORAGE_ERROR up to Produce version 3.
+const HIDES_STORAGE_ERROR: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 8, 0))];
+/// The releases that have the error code INVALID_RECORD.
+const HAS_INVALID_RECORD: &[(Release, Release)] = &[(Release::new(2, 4, 0), Release::NEXT)];
+
+pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let (version, release) = (context.version, context.release);
+    // Kafka 4 offers the versions that it has removed, because librdkafka otherwise disables compression (KAFKA-18659).
+    if version < ApiKey::Produce.oldest_version(release) {
+        return Err(Refusal::new(format!("Kafka {release} does not accept Produce v{version}")));
+    }
+    let mut listed = REQUEST.read(request, context)?;
+    keep_last(&mut listed);
+    let parse = |(one, fields): (Requested, &Struct)| {
+        (one, ClientRecords::parse(&fields.bytes("Records"), version, release))
+    };
+    let (mut requested, parsed): (Vec<_>, Vec<_>) = listed.into_iter().map(parse).unzip();
+    if version >= 3 && release.is_in(CHECKS_BATCHES_WHEN_PARSING) && parsed.iter().any(Result::is_err) {
+        return Err(Refusal::new(
+            "a partition of a Produce request does not have one batch that its version allows",
+        ));
+    }
+    let transactional_id = request.nullable_str("TransactionalId");
+    let acks = match request.i16("Acks") {
+        0 => Some(Acks::None),
+        1 => Some(Acks::Leader),
+        -1 => Some(Acks::All),
+        _ => None,
+    };
+    let producers: BTreeSet<_> =
+        parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect();
+    let request_error = match producers.len() {
+        1.. if transactional_id.is_none() => Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
+        2.. if release.is_in(CHECKS_SINGLE_PRODUCER) => Some(KafkaError::InvalidProducerIdMapping.into()),
+        _ => acks.is_none().then_some(KafkaError::InvalidRequiredAcks.into()),
+    };
+    let (mut partitions, mut topic_ids) = (Vec::new(), BTreeMap::new());
+    for (one, records) in requested.iter_mut().zip(parsed) {
+        one.partition = request_error.map_or(one.partition, Err);
+        let Ok(partition) = one.partition else { continue };
+        // The request to the broker has one id for each topic name, so a second id for that name is refused.
+        if let Some(id) = one.topic.id()
+            && *topic_ids.entry(partition.topic).or_insert(id) != id
+        {
+            one.partition = Err(ErrorCode::UNKNOWN_TOPIC_ID);
+            continue;
+        }
+        let records = match context.is_memory_full() {
+            true => Err(KafkaError::KafkaStorageError),
+            false => records.and_then(ClientRecords::validate),
+        };
+        partitions.push((partition, records.unwrap_or_else(RecordSet::refused)));
+    }
+    let is_refused = |records: &RecordSet| records.entries()[0].refusal().is_some();
+    let refused: Vec<bool> = partitions.iter().map(|(_, records)| is_refused(records)).collect();
+    let produce = ProduceRequest {
+        transactional_id,
+        acks: acks.unwrap_or(Acks::Leader),
+        timeout: Micros::from_millis(request.i32("TimeoutMs").into()),
+        partitions,
+        topic_ids: topic_ids.into_iter().collect(),
+    };
+    let respond = move |mut responses: Vec<Response>, context: &mut Context<'_>| match responses.pop() {
+        Some(Response::Produce(response)) => Ok(Some(respond(requested, response, refused, context))),
+        _ => match requested.iter().find_map(|one| one.partition.err()) {
+            Some(error) => Err(Refusal::new(format!("a Produce request with acks=0 failed with {error:?}"))),
+            None => Ok(None),
+        },
+    };
+    Ok(Translation { requests: vec![produce.into()], respond: Box::new(respond) })
+}
+
+/// `refused` says for each partition of the broker's response whether its records were replaced with a placeholder.
+fn respond(
+    requested: Vec<Requested>,
+    response: ProduceResponse,
+    refused: Vec<bool>,
+    context: &Context<'_>,
+) -> Struct {
+    let mut leaders = Leaders::default();
+    let outcomes = response.partitions.into_iter().zip(refused);
+    let topics = RESPONSE.write_in_order(requested, outcomes, |one, outcome| match outcome {
+        Err(error) => fields! { ErrorCode: error, BaseOffset: -1 },
+        Ok((
+            ProduceOutcome { result, log_append_time, log_start_offset, current_leader, .. },
+            is_refused,
+        )) => {
+            let error = result.err().map(|error| as_sent(error, is_refused, context));
+            let current_leader = current_leader.filter(|_| error == Some(KafkaError::NotLeaderOrFollower));
+            fields! {
+                ErrorCode: error.map(|error| one.topic.error(error, one.number, context)),
+                BaseOffset: result.map_or(-1, |offset| offset.0),
+                LogAppendTimeMs: log_append_time.map(|time| time.0),
+                LogStartOffset: log_start_offset,
+                CurrentLeader: current_leader.map(|current| leaders.add(current)),
+            }
+        }
+    });
+    topics.and(fields! {
+        ThrottleTimeMs: i32::try_from(response.throttle_time.millis()).unwrap_or(i32::MAX),
+        NodeEndpoints: leaders.endpoints(context),
+    })
+}
+
+/// Returns the error that Kafka sends in this version for an error of the simulated broker.
+fn as_sent(error: KafkaError, is_refused: bool, context: &Context<'_>) -> KafkaError {
+    let Context { version, release, .. } = *context;
+    match error {
+        KafkaError::KafkaStorageError if version <= 3 && release.is_in(HIDES_STORAGE_ERROR) => {
+            KafkaError::NotLeaderOrFollower
+        }
+        // For a record without a key, the simulated broker returns the error that an old Java producer reports for the
+        // code INVALID_RECORD, which it does not know. Kafka sends that code in every version.
+        KafkaError::UnknownServerError if !is_refused && version < 8 && release.is_in(HAS_INVALID_RECORD) => {
+            KafkaError::InvalidRecord
+        }
+        _ => error,
+    }
+}
