@@ -3,10 +3,12 @@
 use crate::log_support::{hex, lines, number};
 use bytes::Bytes;
 use kafka::disk::HEADER_LENGTH;
+use kafka::era::Release;
+use kafka::error::KafkaError;
 use kafka::ids::{LeaderEpoch, Offset};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::records::{self, COMPRESSION, ControlRecord, Record, RecordsError};
-use kafka::log::{message_set, varint};
+use kafka::log::{ClientRecords, message_set, varint};
 use kafka::time::Timestamp;
 use serde_json::Value;
 
@@ -135,14 +137,8 @@ fn message_sets_before_v2_can_be_read() {
             let compressed = message.header.attributes & COMPRESSION != 0;
             assert_eq!(compressed, vector["compression"] != "none", "{id}");
             let expected = facts["records"].as_array().expect("a list");
-            // In message format v0, Kafka writes LZ4 frames with a wrong checksum. The simulator does not support those
-            // frames, so decoding must report them as corrupt.
-            if vector["compression"] == "lz4" && vector["magic"] == 0 {
-                assert_eq!(message.records().next(), Some(Err(RecordsError::Corrupt)), "{id}");
-            } else {
-                assert_eq!(message.header.base_offset.0, number(&facts["base_offset"]), "{id}");
-                assert_eq!(message.records().count(), expected.len(), "{id}");
-            }
+            assert_eq!(message.header.base_offset.0, number(&facts["base_offset"]), "{id}");
+            assert_eq!(message.records().count(), expected.len(), "{id}");
             for (record, expected) in message.records().map_while(Result::ok).zip(expected) {
                 assert_eq!(record.offset.0, number(&expected["offset"]), "{id}");
                 assert_eq!(record.timestamp.0, number(&expected["timestamp"]), "{id}");
@@ -161,6 +157,29 @@ fn message_sets_before_v2_can_be_read() {
         }
     }
     assert!(messages > 400, "{messages}");
+}
+
+#[test]
+fn message_sets_of_kafka_pass_validation_with_the_same_records() {
+    let mut accepted = 0;
+    for vector in lines("record-batch/v0-v1.jsonl.gz") {
+        let (id, batches) = (&vector["id"], vector["batches"].as_array().expect("a list"));
+        let bytes = Bytes::from(hex(vector["bytes"].as_str().expect("hex")));
+        let validated =
+            ClientRecords::parse(&bytes, 2, Release::new(3, 9, 0)).and_then(ClientRecords::validate);
+        if batches.iter().any(|batch| batch["timestamp_type"] == "LogAppendTime") {
+            assert_eq!(validated, Err(KafkaError::InvalidTimestamp), "{id}");
+            continue;
+        }
+        let set = validated.unwrap_or_else(|error| panic!("{id}: {error}"));
+        let read = set.entries().iter().flat_map(RecordBatch::records).map(Result::unwrap);
+        let expected = batches.iter().flat_map(|batch| batch["records"].as_array().expect("a list"));
+        let expected =
+            expected.map(|it| (number(&it["timestamp"]), optional(&it["key"]), optional(&it["value"])));
+        assert!(read.map(|it| (it.timestamp.0, it.key, it.value)).eq(expected), "{id}");
+        accepted += 1;
+    }
+    assert!(accepted > 50, "{accepted}");
 }
 
 #[test]

@@ -105,6 +105,7 @@ fn topic_metadata(
     let topic = listed.topic;
     if let Some(id) = listed.topic_id {
         context.learn_topic_id(topic, id);
+        context.learn_partition_count(id, listed.partitions.as_ref().map_or(0, Vec::len));
     }
     let partition = |state: &PartitionMetadata| {
         let offline = response.offline_replicas.get(&TopicPartition { topic, partition: state.partition });
