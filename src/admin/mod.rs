@@ -16,6 +16,7 @@
 pub(crate) mod add_partitions;
 mod at_coordinators;
 mod at_leader;
+pub(crate) mod config_alteration;
 mod controller_request;
 pub(crate) mod create_topic;
 pub(crate) mod delete_topic;
@@ -27,7 +28,7 @@ mod reassign;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tool;
-mod topic_config;
+pub(crate) mod topic_config;
 pub(crate) mod topic_name;
 
 pub use new_topic::MAX_PARTITIONS;

@@ -24,7 +24,7 @@ pub(crate) enum Next {
 pub(crate) type Step = Result<Next, OperatorError>;
 
 /// Returns an operation that reads a znode's data without setting a watch.
-pub(super) fn data_of(path: Path) -> Op {
+pub(crate) fn data_of(path: Path) -> Op {
     Op::GetData { path, watch: false }
 }
 
@@ -50,7 +50,7 @@ pub(super) fn failed(message: impl Into<String>) -> OperatorError {
 }
 
 /// Converts a ZooKeeper error that the tool does not handle to an operator error with ZooKeeper's message.
-pub(super) fn unexpected(error: ZkError, path: &str) -> OperatorError {
+pub(crate) fn unexpected(error: ZkError, path: &str) -> OperatorError {
     let code = match error {
         ZkError::NoNode => "NoNode",
         ZkError::NodeExists => "NodeExists",

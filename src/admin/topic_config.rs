@@ -4,7 +4,10 @@
 //! 1. Read the current settings. A setting that is to be removed must be present.
 //! 2. For a topic, validate its name and check that it exists. Validate the resulting settings.
 //! 3. Write all settings to `/config/<type>/<name>`, then notify the brokers with a znode under `/config/changes`.
+//!
+//! A broker takes the same steps for an AlterConfigs or IncrementalAlterConfigs request (`AdminZkClient`).
 
+use super::config_alteration::ConfigAlteration;
 use super::tool::{
     Next, Step, WriteConfig, data_of, exists, failed, found, only, unexpected, validate_settings,
 };
@@ -17,6 +20,7 @@ use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
+use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData, topic_path};
@@ -25,7 +29,7 @@ use std::sync::Arc;
 
 /// A change of the settings of a topic, a client or a broker.
 #[derive(Clone, Debug)]
-pub(super) struct AlterTopicConfig {
+pub(crate) struct AlterTopicConfig {
     /// The entity's path below `/config`, such as `topics/orders`.
     entity: Arc<str>,
     /// The topic whose settings change, or `None` for a client or a broker.
@@ -34,6 +38,8 @@ pub(super) struct AlterTopicConfig {
     /// The entity's complete settings after the change.
     settings: BTreeMap<String, String>,
     stage: Stage,
+    /// The request that a broker is handling. It determines `changes` once the current settings have been read.
+    request: Option<ConfigAlteration>,
 }
 
 #[derive(Clone, Debug)]
@@ -48,12 +54,26 @@ enum Stage {
 impl AlterTopicConfig {
     pub fn new(topic: Topic, changes: BTreeMap<String, Option<String>>) -> AlterTopicConfig {
         let (entity, topic) = (format!("topics/{topic}").into(), Some(topic));
-        AlterTopicConfig { entity, topic, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+        AlterTopicConfig {
+            entity,
+            topic,
+            changes,
+            settings: BTreeMap::new(),
+            stage: Stage::Begin,
+            request: None,
+        }
     }
 
     pub fn of_client(request: AlterClientQuotasRequest) -> AlterTopicConfig {
         let (entity, changes) = (ClientQuota::entity(request.client_id.as_deref()), request.settings);
-        AlterTopicConfig { entity, topic: None, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+        AlterTopicConfig {
+            entity,
+            topic: None,
+            changes,
+            settings: BTreeMap::new(),
+            stage: Stage::Begin,
+            request: None,
+        }
     }
 
     pub fn of_broker(
@@ -61,14 +81,33 @@ impl AlterTopicConfig {
         changes: BTreeMap<String, Option<String>>,
     ) -> AlterTopicConfig {
         let entity = broker_entity(broker).into();
-        AlterTopicConfig { entity, topic: None, changes, settings: BTreeMap::new(), stage: Stage::Begin }
+        AlterTopicConfig {
+            entity,
+            topic: None,
+            changes,
+            settings: BTreeMap::new(),
+            stage: Stage::Begin,
+            request: None,
+        }
     }
 
-    fn path(&self) -> Path {
+    pub fn of_request(request: ConfigAlteration) -> AlterTopicConfig {
+        let tool = match request.resource {
+            ConfigResource::Topic(topic) => AlterTopicConfig::new(topic, BTreeMap::new()),
+            ConfigResource::Broker(broker) => AlterTopicConfig::of_broker(broker, BTreeMap::new()),
+        };
+        AlterTopicConfig { request: Some(request), ..tool }
+    }
+
+    /// Returns the path of the entity's config znode.
+    pub fn path(&self) -> Path {
         format!("/config/{}", self.entity).into()
     }
 
     fn write(&mut self) -> Next {
+        if self.request.as_ref().is_some_and(|request| request.validate_only) {
+            return Next::Done;
+        }
         let writing = WriteConfig::new(self.path(), std::mem::take(&mut self.settings));
         let next = writing.ask();
         self.stage = Stage::Config(writing);
@@ -78,7 +117,7 @@ impl AlterTopicConfig {
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
         match &mut self.stage {
             Stage::Begin => {
-                if self.changes.is_empty() {
+                if self.changes.is_empty() && self.request.is_none() {
                     let message =
                         "At least one of --add-config or --delete-config must be specified with --alter";
                     return refuse(KafkaError::InvalidRequest, message);
@@ -91,6 +130,9 @@ impl AlterTopicConfig {
                     Ok(OpResult::Data(ZnodeData::Config(settings), _)) => (*settings).clone(),
                     _ => BTreeMap::new(),
                 };
+                if let Some(request) = &self.request {
+                    self.changes = request.changes(&self.settings, era)?;
+                }
                 self.change()?;
                 if self.entity.starts_with("brokers/") {
                     validate_throttle_rates(era, &self.changes)

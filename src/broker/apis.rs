@@ -14,6 +14,7 @@ use crate::coordinator::Requester;
 use crate::ids::NodeId;
 use crate::messages::Request;
 use crate::messages::api_versions::ApiVersionsResponse;
+use crate::messages::describe_acls::DescribeAclsResponse;
 use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsResponse};
 use crate::metadata::features;
 use crate::node::{Effect, Env, ReplyTo};
@@ -213,10 +214,28 @@ impl Broker {
                 KRaft(_),
             ) => context.close_connection(env),
 
+            // Admin requests that the receiving broker answers or validates.
+            (Request::CompleteDescribeProducers(complete), _) => {
+                env.reply(reply_to, data.describe_producers_with_timestamps(&complete.request).into());
+            }
+            (Request::DescribeLogDirs(request), _) => {
+                env.reply(reply_to, data.replicas.describe_log_dirs(&request).into());
+            }
+            (Request::DescribeAcls(_), _) => {
+                env.reply(reply_to, DescribeAclsResponse::without_authorizer().into())
+            }
+            (Request::DescribeConfigs(request), _) => self.on_describe_configs(reply_to, request, env),
+            (request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)), _)
+            | (request @ Request::IncrementalAlterConfigs(_), ZooKeeper(_)) => {
+                self.on_alter_configs(context, request, env);
+            }
+
             // Admin requests that both the ZooKeeper-mode controller and the KRaft controller handle.
             (
                 request @ (Request::ElectLeaders(_)
+                | Request::CompleteElectLeaders(_)
                 | Request::AlterPartitionReassignments(_)
+                | Request::CompleteAlterPartitionReassignments(_)
                 | Request::ListPartitionReassignments(_)),
                 control,
             ) => match control {

@@ -5,6 +5,7 @@ mod client_quotas;
 mod groups;
 mod kraft;
 mod log_dirs;
+mod operators;
 mod refusals;
 mod requests;
 mod topics;

@@ -18,9 +18,11 @@ mod client_quotas;
 mod cluster_metadata;
 #[cfg(test)]
 mod cluster_tests;
+mod configs;
 pub mod control;
 mod coordinator_log;
 pub mod data_plane;
+mod dynamic_defaults;
 pub mod follower;
 mod groups;
 mod heap;
@@ -152,7 +154,7 @@ impl Broker {
     pub fn allows_unclean_elections(&self) -> bool {
         match &self.control {
             ControlPlane::ZooKeeper(_) => self.data.config.topic_defaults.unclean_leader_election,
-            ControlPlane::KRaft(control) => control.allows_unclean_elections(),
+            ControlPlane::KRaft(control) => control.topic_defaults().unclean_leader_election,
         }
     }
 

@@ -13,6 +13,7 @@ use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::ControlRecord;
+use crate::messages::complete_describe_producers::{ActiveProducers, CompleteDescribeProducersResponse};
 use crate::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, ProducerState,
 };
@@ -79,23 +80,35 @@ impl DataPlane {
 
     /// Handles DescribeProducers: returns the producers and open transactions of partitions that this broker leads.
     pub(super) fn describe_producers(&self, request: &DescribeProducersRequest) -> DescribeProducersResponse {
+        let described = self.describe_producers_with_timestamps(request).partitions.into_iter();
+        let states = |producers: ActiveProducers| producers.into_iter().map(|(state, _)| state).collect();
+        let partitions = described.map(|(partition, producers)| (partition, producers.map(states)));
+        DescribeProducersResponse { partitions: partitions.collect() }
+    }
+
+    /// Handles the complete form of DescribeProducers.
+    pub(super) fn describe_producers_with_timestamps(
+        &self,
+        request: &DescribeProducersRequest,
+    ) -> CompleteDescribeProducersResponse {
         let describe = |partition: &TopicPartition| {
             let replica = self.replicas.hosted(*partition)?;
             if !replica.is_leader() {
                 return Err(KafkaError::NotLeaderOrFollower);
             }
-            let known = replica.log.producers().known().iter();
-            Ok(known
-                .map(|(id, entry)| ProducerState {
+            let producers = replica.log.producers().known().iter().map(|(id, entry)| {
+                let state = ProducerState {
                     producer: (*id, entry.epoch),
                     last_sequence: entry.batches.back().map_or(-1, |batch| batch.last_sequence),
                     coordinator_epoch: entry.coordinator_epoch,
                     transaction: entry.transaction,
-                })
-                .collect())
+                };
+                (state, entry.last_timestamp)
+            });
+            Ok(producers.collect())
         };
         let partitions = request.partitions.iter().map(|partition| (*partition, describe(partition)));
-        DescribeProducersResponse { partitions: partitions.collect() }
+        CompleteDescribeProducersResponse { partitions: partitions.collect() }
     }
 
     fn write_marker(

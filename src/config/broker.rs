@@ -152,6 +152,8 @@ pub struct BrokerConfig {
     /// `log.retention.hours` for `log.retention.ms`. An affected broker switches to these defaults after a dynamic
     /// change of a log setting (release-dependent rule `log-setting-synonyms`).
     pub topic_defaults_without_synonyms: Arc<TopicConfig>,
+    /// The names and values that the broker was started with, as in `server.properties`. DescribeConfigs reports them.
+    pub given: Arc<[(String, String)]>,
 }
 
 settings! {
@@ -226,6 +228,7 @@ settings! {
         quotas: QuotaConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),
+        given: values.all_given().into(),
     }
 }
 

@@ -14,6 +14,7 @@
 
 use super::ConfigKind;
 use crate::era::{Release, ReleaseRange};
+use crate::messages::describe_configs::ConfigType;
 use std::sync::OnceLock;
 
 /// Settings that only the simulator has, in the format of the `.tsv` files that define Kafka's settings. They let a
@@ -38,6 +39,8 @@ pub struct Definition {
     /// The name of the setting.
     pub name: &'static str,
     types: Runs<ValueType>,
+    /// The text from which `types` was parsed. Unlike `types`, it tells class names and passwords from other strings.
+    type_column: &'static str,
     defaults: Runs<DefaultValue>,
     validators: Runs<Validator>,
 }
@@ -165,6 +168,13 @@ impl ValueType {
 }
 
 impl DefaultValue {
+    /// Returns the default as Kafka prints it, or `None` if there is no value. A list is printed as `a,b`.
+    pub(crate) fn text(self) -> Option<String> {
+        let DefaultValue::Value(text) = self else { return None };
+        let list = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+        Some(list.map_or_else(|| text.to_owned(), |elements| elements.replace('\'', "")))
+    }
+
     /// Parses a setting's default value as it is written in a `.tsv` file. For example, `'all'` stands for the string
     /// `all`, and `['a','b']` stands for the list `a,b`.
     fn parse(text: &'static str) -> DefaultValue {
@@ -253,7 +263,8 @@ impl Definition {
         let mut columns = line.split('\t');
         let mut column = || columns.next().unwrap_or_default();
         let name = column();
-        let types = Runs::parse(column(), ValueType::parse);
+        let type_column = column();
+        let types = Runs::parse(type_column, ValueType::parse);
         let defaults = Runs::parse(column(), DefaultValue::parse);
         let validators = column();
         // If the text of a validator cannot be parsed, that validator is ignored.
@@ -266,7 +277,7 @@ impl Definition {
                 .filter_map(|run| Some(Run { range: run.range, lines: run.lines, value: run.value? }))
                 .collect(),
         };
-        Definition { name, types, defaults, validators }
+        Definition { name, types, type_column, defaults, validators }
     }
 
     /// Returns the default in `release`, or `None` if that release does not have the setting.
@@ -277,6 +288,23 @@ impl Definition {
     /// Returns the type of the setting in a release that has it.
     pub fn type_in(&self, release: Release) -> ValueType {
         self.types.at(release).copied().unwrap_or(ValueType::Text)
+    }
+
+    /// Returns the type that DescribeConfigs reports for the setting in a release that has it.
+    pub(super) fn config_type_in(&self, release: Release) -> ConfigType {
+        match self.type_in(release) {
+            ValueType::Boolean => ConfigType::Boolean,
+            ValueType::Short => ConfigType::Short,
+            ValueType::Int => ConfigType::Int,
+            ValueType::Long => ConfigType::Long,
+            ValueType::Double => ConfigType::Double,
+            ValueType::List => ConfigType::List,
+            ValueType::Text => match Runs::parse(self.type_column, |text| text).at(release).copied() {
+                Some("CLASS") => ConfigType::Class,
+                Some("PASSWORD") => ConfigType::Password,
+                _ => ConfigType::String,
+            },
+        }
     }
 
     /// Describes the releases that have the setting, for example `2.1 and later`.

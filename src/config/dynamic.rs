@@ -5,8 +5,14 @@
 
 use super::prefixed::LISTENER_PREFIX;
 use super::values::Values;
-use super::{ConfigError, ConfigKind, ThreadConfig, ThrottleSide, TransactionConfig};
-use crate::era::Era;
+use super::{
+    ConfigError, ConfigKind, Definition, ThreadConfig, ThrottleSide, TransactionConfig, has_an_effect,
+};
+use crate::era::{Era, Release};
+use std::collections::BTreeMap;
+
+/// The settings that ZooKeeper or the metadata log stores for one topic or broker, by name.
+pub(crate) type StoredSettings = BTreeMap<String, String>;
 
 const VERIFICATION: &str = "transaction.partition.verification.enable";
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
@@ -107,9 +113,42 @@ pub fn reconfiguration(name: &str) -> Reconfiguration {
     }
 }
 
-/// Returns whether a dynamic change of the named broker setting is also simulated in ZooKeeper mode.
+/// Returns whether a scenario step can change the named broker setting in ZooKeeper mode.
 pub fn is_dynamic_with_zookeeper(name: &str) -> bool {
     matches!(reconfiguration(name), Reconfiguration::OfReplication | Reconfiguration::OfThreads)
+}
+
+/// Returns whether AlterConfigs can change broker settings in a release, as it can from 1.1 on.
+pub(crate) fn has_dynamic_broker_settings(era: &Era) -> bool {
+    const IS_DYNAMIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 1, 0), true)];
+    era.release.look_up(IS_DYNAMIC) == Some(&true)
+}
+
+/// Returns whether the named broker setting is dynamic in Kafka, but the simulation uses only its static value.
+pub(crate) fn needs_restart_in_simulation(name: &str, has_zookeeper: bool) -> bool {
+    match reconfiguration(name) {
+        Reconfiguration::NotHere => has_an_effect(ConfigKind::Broker, name),
+        // The ZooKeeper-mode controller does not read dynamic broker settings.
+        Reconfiguration::OfTopics("unclean.leader.election.enable") => has_zookeeper,
+        _ => false,
+    }
+}
+
+/// Checks that the release has these broker settings, and that each value has the right type and range.
+pub(crate) fn validate_broker_values(era: &Era, settings: &[(String, String)]) -> Result<(), ConfigError> {
+    Values::given(ConfigKind::Broker, era, settings).map(drop)
+}
+
+/// Returns the broker setting that provides the default for a topic setting, if the release has one.
+pub(super) fn broker_setting_for(of_topic: &str, era: &Era) -> Option<&'static str> {
+    let known = |name: &str| {
+        let definition = Definition::find(ConfigKind::Broker, name)?;
+        definition.default_in(era.release).map(|_| definition.name)
+    };
+    match TOPIC_DEFAULTS.iter().find(|(_, name)| *name == of_topic) {
+        Some((of_broker, _)) => known(of_broker),
+        None => known(&format!("log.{of_topic}")).or_else(|| known(of_topic)),
+    }
 }
 
 impl TransactionConfig {
@@ -132,7 +171,6 @@ impl TransactionConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Definition;
 
     #[test]
     fn every_dynamic_setting_is_a_kafka_setting() {

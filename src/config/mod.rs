@@ -22,6 +22,7 @@ mod cleaner;
 mod consumer;
 mod counterpart;
 mod definition;
+mod description;
 mod dynamic;
 mod log_dirs;
 mod near;
@@ -40,7 +41,11 @@ pub use cleaner::{CleanerConfig, Ratio};
 pub use consumer::{ConsumerConfig, GroupConfig, OffsetReset};
 pub use counterpart::{counterpart, is_of_other_control_plane};
 pub use definition::{DefaultValue, Definition, ValueType};
+pub(crate) use description::ConfigDescriber;
 pub use dynamic::{Reconfiguration, is_dynamic_with_zookeeper, reconfiguration};
+pub(crate) use dynamic::{
+    StoredSettings, has_dynamic_broker_settings, needs_restart_in_simulation, validate_broker_values,
+};
 pub use log_dirs::LogDirsConfig;
 pub(crate) use log_dirs::ONLY_DIRECTORY;
 pub use prefixed::is_passed_on;

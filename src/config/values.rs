@@ -113,6 +113,11 @@ impl<'a> Values<'a> {
         Values { with_defaults: false, ..*self }
     }
 
+    /// Returns the names and values that the user gave.
+    pub(super) fn all_given(&self) -> &'a [(String, String)] {
+        self.given
+    }
+
     /// Returns whether the user set this setting explicitly.
     pub(super) fn is_given(&self, name: &str) -> bool {
         self.given.iter().any(|(given, _)| given == name)

@@ -1,49 +1,73 @@
-//! Admin requests that the ZooKeeper-mode controller handles itself, from 2.4 on: unclean elections (KIP-460), and
-//! cancelling and listing partition reassignments (KIP-455).
+//! Admin requests that the ZooKeeper-mode controller handles itself: preferred elections from 2.2 on (KIP-183), and
+//! from 2.4 on unclean elections (KIP-460) and starting, cancelling and listing partition reassignments (KIP-455).
 //!
 //! - An unclean election runs for partitions without a live leader. It works like any other election, except that it
 //!   ignores `unclean.leader.election.enable`.
 //! - A cancelled reassignment becomes a reassignment back to the original replicas. That one completes immediately,
 //!   regardless of the ISR.
 //!
-//! Left out:
-//! - Requests for preferred elections and new reassignments. The simulated admin tools write those to ZooKeeper.
-//! - Kafka's broker delays an ElectLeaders response until it knows the new leader itself.
+//! Left out: Kafka's broker delays an ElectLeaders response until it knows the new leader itself.
 
 use super::calls::Work;
 use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::reassignment::ReassignmentStep;
 use super::{KafkaController, PartitionStep, PendingResponse, Step};
-use crate::command::OperatorError;
+use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
-use crate::ids::TopicPartition;
+use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsResponse;
+use crate::messages::complete_alter_partition_reassignments::CompleteAlterPartitionReassignmentsResponse;
+use crate::messages::complete_elect_leaders::{CompleteElectLeadersResponse, PartitionResults, first_error};
 use crate::messages::elect_leaders::ElectLeadersResponse;
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
 use crate::messages::{Request, Response};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The next step in handling an admin request.
 #[derive(Clone, Debug)]
 pub(super) enum AdminStep {
     /// Start to handle the admin request.
     Begin(Request),
-    /// After an unclean election that an admin client requested, check that these partitions have a leader. The second
-    /// field is the error of the first partition that the controller rejected before the election, if any.
-    Elected(Vec<TopicPartition>, Option<OperatorError>),
+    /// Check which of the elections that an admin client requested have succeeded.
+    Elected(Elections),
     /// Send the response to the admin request.
     Answer(Response),
+}
+
+/// The leader elections of one ElectLeaders request.
+#[derive(Clone, Debug)]
+pub(super) struct Elections {
+    unclean: bool,
+    /// Whether the request has the complete form, whose response has a result for each partition.
+    is_complete_form: bool,
+    /// The partitions for which the controller runs an election.
+    electable: Vec<TopicPartition>,
+    /// The errors of the partitions that the controller rejected before the elections.
+    refused: PartitionResults,
 }
 
 impl KafkaController {
     /// Runs the next step of an admin request.
     pub(super) fn admin(&mut self, step: AdminStep, w: &mut Work<'_, '_>) {
         match step {
-            AdminStep::Begin(Request::ElectLeaders(request)) => self.elect_uncleanly(request.partitions),
+            AdminStep::Begin(Request::ElectLeaders(request)) => {
+                self.elect_leaders(Some(request.partitions), request.unclean, false);
+            }
+            AdminStep::Begin(Request::CompleteElectLeaders(request)) => {
+                self.elect_leaders(request.partitions, request.unclean, true);
+            }
             AdminStep::Begin(Request::AlterPartitionReassignments(request)) => {
-                self.cancel_reassignments(request.partitions.into_keys().collect());
+                self.alter_reassignments(request.partitions, |results| {
+                    AlterPartitionReassignmentsResponse { outcome: first_error(results) }.into()
+                });
+            }
+            AdminStep::Begin(Request::CompleteAlterPartitionReassignments(request)) => {
+                self.alter_reassignments(request.partitions, |partitions| {
+                    CompleteAlterPartitionReassignmentsResponse { partitions }.into()
+                });
             }
             AdminStep::Begin(Request::ListPartitionReassignments(_)) => {
                 let outcome = Ok(self.moves());
@@ -51,16 +75,16 @@ impl KafkaController {
                 self.next(vec![Step::Admin(AdminStep::Answer(answer.into()))]);
             }
             AdminStep::Begin(other) => unreachable!("{:?} is not a controller API", other.api()),
-            AdminStep::Elected(partitions, refused) => {
-                let has_none = |partition: &&TopicPartition| !self.has_live_leader(**partition);
-                let failed = partitions.iter().find(has_none).map(|partition| {
-                    let message = format!(
-                        "Failed to elect leader for partition {partition} under strategy OfflinePartitionLeaderElectionStrategy(true)"
-                    );
-                    OperatorError::new(KafkaError::EligibleLeadersNotAvailable, message)
-                });
-                let outcome = refused.or(failed).map_or(Ok(()), Err);
-                self.next(vec![Step::Admin(AdminStep::Answer(ElectLeadersResponse { outcome }.into()))]);
+            AdminStep::Elected(Elections { unclean, is_complete_form, electable, refused }) => {
+                let elected = electable
+                    .into_iter()
+                    .map(|partition| (partition, self.election_result(partition, unclean)));
+                let partitions: PartitionResults = refused.into_iter().chain(elected).collect();
+                let answer = match is_complete_form {
+                    true => CompleteElectLeadersResponse { partitions }.into(),
+                    false => ElectLeadersResponse { outcome: first_error(partitions) }.into(),
+                };
+                self.next(vec![Step::Admin(AdminStep::Answer(answer))]);
             }
             AdminStep::Answer(response) => {
                 let Some(PendingResponse::Admin(reply_to, _)) = self.pending_response.take() else {
@@ -71,57 +95,115 @@ impl KafkaController {
         }
     }
 
-    fn has_live_leader(&self, partition: TopicPartition) -> bool {
-        self.context.leader(partition).is_some_and(|leader| self.context.is_live(leader))
+    /// Returns whether a partition has the leader that an election is meant to give it: any live leader for an unclean
+    /// election, and its first replica for a preferred election.
+    fn has_wanted_leader(&self, partition: TopicPartition, unclean: bool) -> bool {
+        self.context.leader(partition).is_some_and(|leader| match unclean {
+            true => self.context.is_live(leader),
+            false => self.context.replicas(partition).first() == Some(&leader),
+        })
     }
 
-    fn elect_uncleanly(&mut self, wanted: Vec<TopicPartition>) {
-        let (mut electable, mut refused) = (Vec::new(), None);
-        for partition in wanted {
+    /// Elects leaders for the `named` partitions, or with `None`, for all partitions that need an election.
+    fn elect_leaders(&mut self, named: Option<Vec<TopicPartition>>, unclean: bool, is_complete_form: bool) {
+        let is_for_all = named.is_none();
+        let (mut electable, mut refused) = (Vec::new(), Vec::new());
+        for partition in named.unwrap_or_else(|| self.context.assignments.keys().copied().collect()) {
             let why_not = if !self.context.assignments.contains_key(&partition) {
                 OperatorError::new(KafkaError::UnknownTopicOrPartition, "The partition does not exist.")
             } else if self.context.is_queued_for_deletion(partition.topic) {
                 OperatorError::new(KafkaError::InvalidTopic, "The topic is being deleted")
-            } else if self.has_live_leader(partition) {
-                let message = "Leader election not needed for topic partition.";
-                OperatorError::new(KafkaError::ElectionNotNeeded, message)
-            } else {
+            } else if !self.has_wanted_leader(partition, unclean) {
                 electable.push(partition);
                 continue;
+            } else if is_for_all {
+                continue;
+            } else {
+                let message = "Leader election not needed for topic partition.";
+                OperatorError::new(KafkaError::ElectionNotNeeded, message)
             };
-            refused = refused.or(Some(why_not));
+            refused.push((partition, Err(why_not)));
         }
-        let (online, strategy) = (PartitionState::OnlinePartition, Some(Strategy::Unclean));
+        let strategy = Some(if unclean { Strategy::Unclean } else { Strategy::Preferred });
         self.next(vec![
-            Step::Partitions(PartitionStep::Change(electable.clone(), online, strategy)),
-            Step::Admin(AdminStep::Elected(electable, refused)),
+            Step::Partitions(PartitionStep::Change(
+                electable.clone(),
+                PartitionState::OnlinePartition,
+                strategy,
+            )),
+            Step::Admin(AdminStep::Elected(Elections { unclean, is_complete_form, electable, refused })),
         ]);
     }
 
-    fn cancel_reassignments(&mut self, partitions: Vec<TopicPartition>) {
-        let (mut steps, mut refused) = (Vec::new(), None);
-        for partition in partitions {
-            let assignment = self.context.assignments.get(&partition);
-            match assignment.filter(|_| self.context.being_reassigned.contains_key(&partition)) {
-                Some(moving) => {
-                    let mut origin = moving.replicas.clone();
-                    origin.retain(|replica| !moving.adding.contains(replica));
-                    // First remove the cancelled reassignment from `/admin/reassign_partitions`, so that no later
-                    // controller resumes the reassignment (`processApiPartitionReassignment`).
-                    steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
-                    steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, origin)));
-                }
-                None => {
-                    let message = "No partition reassignment is in progress.";
-                    refused =
-                        refused.or(Some(OperatorError::new(KafkaError::NoReassignmentInProgress, message)));
-                }
-            }
+    fn election_result(&self, partition: TopicPartition, unclean: bool) -> Result<(), OperatorError> {
+        if self.has_wanted_leader(partition, unclean) {
+            return Ok(());
         }
-        let outcome = refused.map_or(Ok(()), Err);
-        let answer = AlterPartitionReassignmentsResponse { outcome }.into();
-        steps.push(Step::Admin(AdminStep::Answer(answer)));
+        let (error, strategy) = match unclean {
+            true => (KafkaError::EligibleLeadersNotAvailable, "OfflinePartitionLeaderElectionStrategy(true)"),
+            false => {
+                (KafkaError::PreferredLeaderNotAvailable, "PreferredReplicaPartitionLeaderElectionStrategy")
+            }
+        };
+        refuse(error, format!("Failed to elect leader for partition {partition} under strategy {strategy}"))
+    }
+
+    /// Starts and cancels reassignments (`processApiPartitionReassignment`). `response` builds the response from the
+    /// result for each partition.
+    fn alter_reassignments(
+        &mut self,
+        targets: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
+        response: fn(PartitionResults) -> Response,
+    ) {
+        let (mut steps, mut results) = (Vec::new(), Vec::new());
+        for (partition, target) in targets {
+            let target = match target {
+                Some(target) => self.validate_target(partition, &target).map(|()| target),
+                None => self.original_replicas(partition),
+            };
+            let result = target.map(|target| {
+                // First remove the partition from `/admin/reassign_partitions`, so that no later controller resumes a
+                // reassignment that this request cancels or replaces.
+                steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
+                steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, target)));
+            });
+            results.push((partition, result));
+        }
+        steps.push(Step::Admin(AdminStep::Answer(response(results))));
         self.next(steps);
+    }
+
+    /// Returns the replicas that a partition had before its reassignment in progress.
+    fn original_replicas(&self, partition: TopicPartition) -> Result<Vec<BrokerId>, OperatorError> {
+        let assignment = self.context.assignments.get(&partition);
+        let Some(moving) = assignment.filter(|_| self.context.being_reassigned.contains_key(&partition))
+        else {
+            let message = "No partition reassignment is in progress.";
+            return Err(OperatorError::new(KafkaError::NoReassignmentInProgress, message));
+        };
+        Ok(moving.replicas.iter().copied().filter(|replica| !moving.adding.contains(replica)).collect())
+    }
+
+    /// Validates the target replicas of a new reassignment (`validateReplicas`).
+    fn validate_target(&self, partition: TopicPartition, target: &[BrokerId]) -> Result<(), OperatorError> {
+        let invalid = |message: String| refuse(KafkaError::InvalidReplicaAssignment, message);
+        let mut seen = BTreeSet::new();
+        if target.is_empty() {
+            return invalid("Empty replica list specified in partition reassignment.".to_owned());
+        } else if let Some(replica) = target.iter().find(|replica| !seen.insert(**replica)) {
+            return invalid(format!(
+                "Duplicate replica id in partition reassignment replica list: {replica}"
+            ));
+        }
+        let current = self.context.assignments.get(&partition);
+        let moving = self.era.rules.reassignment.moving(&current.cloned().unwrap_or_default(), target);
+        if let Some(replica) = moving.adding.iter().find(|replica| !self.context.is_live(**replica)) {
+            return invalid(format!("Replica assignment has a broker that is not alive: {replica}"));
+        }
+        if current.is_none() || self.context.is_queued_for_deletion(partition.topic) {
+            return refuse(KafkaError::UnknownTopicOrPartition, "The partition does not exist.");
+        }
+        Ok(())
     }
 
     fn moves(&self) -> Vec<OngoingReassignment> {

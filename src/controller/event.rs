@@ -135,10 +135,14 @@ impl Event {
             Event::TopicUncleanElectionEnable(_) => &[(V0_10, "TopicUncleanLeaderElectionEnable")],
             Event::ControlledShutdown { .. } => &[(V0_10, "ControlledShutdown")],
             Event::AlterPartition { .. } => &[(V0_10, "AlterIsrReceived"), (V3_2, "AlterPartitionReceived")],
-            Event::Admin { request: Request::ElectLeaders(_), .. } => &[(V0_10, "ReplicaLeaderElection")],
-            Event::Admin { request: Request::AlterPartitionReassignments(_), .. } => {
-                &[(V0_10, "ApiPartitionReassignment")]
+            Event::Admin { request: Request::ElectLeaders(_) | Request::CompleteElectLeaders(_), .. } => {
+                &[(V0_10, "ReplicaLeaderElection")]
             }
+            Event::Admin {
+                request:
+                    Request::AlterPartitionReassignments(_) | Request::CompleteAlterPartitionReassignments(_),
+                ..
+            } => &[(V0_10, "ApiPartitionReassignment")],
             Event::Admin { .. } => &[(V0_10, "ListPartitionReassignments")],
             Event::LeaderAndIsrResponseReceived { .. } => &[(V0_10, "LeaderAndIsrResponseReceived")],
             Event::TopicDeletionStopReplicaResponse { .. } => &[

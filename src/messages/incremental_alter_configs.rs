@@ -1,7 +1,7 @@
 //! IncrementalAlterConfigs (API key 44): an operator changes the configuration of a topic or of running brokers. Any
-//! broker accepts the request and forwards it to the active controller.
+//! broker accepts the request. It writes the change to ZooKeeper, or forwards the request to the KRaft controller.
 //!
-//! Left out: several topics or brokers at once, appending to lists.
+//! Operations on lists and `validate_only` are in [`super::complete_incremental_alter_configs`].
 
 use crate::command::OperatorError;
 use crate::era::Release;

@@ -34,6 +34,7 @@ pub mod add_partitions_to_txn;
 pub mod add_raft_voter;
 pub mod allocate_producer_ids;
 pub mod alter_client_quotas;
+pub mod alter_configs;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
@@ -43,9 +44,13 @@ pub mod assign_replicas_to_dirs;
 pub mod begin_quorum_epoch;
 pub mod broker_heartbeat;
 pub mod broker_registration;
+pub mod complete_alter_partition_reassignments;
 pub mod complete_create_partitions;
 pub mod complete_create_topics;
 pub mod complete_delete_topics;
+pub mod complete_describe_producers;
+pub mod complete_elect_leaders;
+pub mod complete_incremental_alter_configs;
 pub mod complete_metadata;
 pub mod controlled_shutdown;
 pub mod controller_registration;
@@ -53,7 +58,10 @@ pub mod create_partitions;
 pub mod create_topics;
 pub mod delete_records;
 pub mod delete_topics;
+pub mod describe_acls;
 pub mod describe_cluster;
+pub mod describe_configs;
+pub mod describe_log_dirs;
 pub mod describe_producers;
 pub mod describe_topic_partitions;
 pub mod describe_transactions;
@@ -413,6 +421,14 @@ apis! {
     // APIs that only real clients use: groups.
 
     // APIs that only real clients use: settings and operators' tools.
+    /// Lists access control rules.
+    describe_acls: DescribeAcls(DescribeAclsRequest, DescribeAclsResponse) = 29, Broker;
+    /// Lists the settings of topics and brokers.
+    describe_configs: DescribeConfigs(DescribeConfigsRequest, DescribeConfigsResponse) = 32, Broker;
+    /// Replaces the dynamic settings of a topic or of brokers.
+    alter_configs: AlterConfigs(AlterConfigsRequest, AlterConfigsResponse) = 33, ControllerAdmin;
+    /// Lists a broker's log directories and the logs in them.
+    describe_log_dirs: DescribeLogDirs(DescribeLogDirsRequest, DescribeLogDirsResponse) = 35, Broker;
 
     [complete forms]
     // Records.
@@ -432,6 +448,14 @@ apis! {
     // Groups and transactions.
 
     // Settings and operators' tools.
+    /// ElectLeaders with a result for each partition.
+    complete_elect_leaders: CompleteElectLeaders(CompleteElectLeadersRequest, CompleteElectLeadersResponse) of ElectLeaders;
+    /// IncrementalAlterConfigs with operations on lists and `validate_only`.
+    complete_incremental_alter_configs: CompleteIncrementalAlterConfigs(CompleteIncrementalAlterConfigsRequest, CompleteIncrementalAlterConfigsResponse) of IncrementalAlterConfigs;
+    /// AlterPartitionReassignments with a result for each partition.
+    complete_alter_partition_reassignments: CompleteAlterPartitionReassignments(CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse) of AlterPartitionReassignments;
+    /// DescribeProducers with the last timestamp of each producer.
+    complete_describe_producers: CompleteDescribeProducers(CompleteDescribeProducersRequest, CompleteDescribeProducersResponse) of DescribeProducers;
 }
 
 impl Request {
@@ -482,6 +506,8 @@ impl Response {
             Response::DeleteTopics(response) => response.outcome.as_ref().err(),
             Response::CreatePartitions(response) => response.outcome.as_ref().err(),
             Response::IncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
+            Response::CompleteIncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
+            Response::AlterConfigs(response) => response.outcome.as_ref().err(),
             Response::AlterClientQuotas(response) => response.outcome.as_ref().err(),
             Response::ElectLeaders(response) => response.outcome.as_ref().err(),
             Response::UpdateFeatures(response) => response.outcome.as_ref().err(),
@@ -551,6 +577,7 @@ impl ApiKey {
             ApiKey::ListOffsets | ApiKey::OffsetFetch | ApiKey::DeleteTopics => &[(V4, 1)],
             ApiKey::WriteTxnMarkers | ApiKey::AlterReplicaLogDirs => &[(V4, 1)],
             ApiKey::OffsetCommit | ApiKey::CreateTopics => &[(V4, 2)],
+            ApiKey::DescribeAcls | ApiKey::DescribeConfigs | ApiKey::DescribeLogDirs => &[(V4, 1)],
             ApiKey::OffsetsForLeaderEpoch | ApiKey::AlterPartition => &[(V4, 2)],
             ApiKey::JoinGroup => &[(V4, 2), (Release::new(4, 0, 1), 0)],
             ApiKey::ControlledShutdown => &[(Release::FIRST, 1), (Release::new(1, 0, 0), 0)],

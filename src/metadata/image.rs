@@ -15,10 +15,12 @@ use super::records::{
 };
 use super::version::MetadataVersion;
 use crate::common::client_quota::CLIENTS;
+use crate::config::StoredSettings;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,
     TopicPartition,
 };
+use crate::messages::incremental_alter_configs::ConfigResource;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -281,6 +283,24 @@ impl MetadataImage {
     pub(crate) fn broker_setting(&self, broker: Option<BrokerId>, name: &str) -> Option<&str> {
         let resource = broker.map_or(String::new(), |broker| broker.to_string());
         Some(&**self.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()))?.get(name)?)
+    }
+
+    /// Returns a copy of the settings of a topic or a broker, or of the cluster-wide defaults.
+    pub(crate) fn stored_settings(&self, resource: ConfigResource) -> StoredSettings {
+        let key = match resource {
+            ConfigResource::Topic(topic) => (ConfigResourceType::Topic, topic.name().into()),
+            ConfigResource::Broker(broker) => {
+                let name = broker.map_or(String::new(), |broker| broker.to_string());
+                (ConfigResourceType::Broker, name.as_str().into())
+            }
+        };
+        let settings = self.configs.get(&key).into_iter().flatten();
+        settings.map(|(name, value)| (name.to_string(), value.to_string())).collect()
+    }
+
+    /// Returns the cluster-wide dynamic defaults and the dynamic settings of `broker`.
+    pub(crate) fn dynamic_settings(&self, broker: BrokerId) -> [StoredSettings; 2] {
+        [None, Some(broker)].map(|broker| self.stored_settings(ConfigResource::Broker(broker)))
     }
 
     /// Returns the client quotas, each with the name of its entity, such as `clients/<default>`. The simulator stores

@@ -5,9 +5,9 @@
 
 use super::topic_control::{Outcome, decide};
 use super::{ControllerResult, QuorumController};
+use crate::admin::config_alteration::{Changes, ConfigAlteration, validate_broker_changes};
 use crate::command::refuse;
 use crate::common::client_quota::ClientQuota;
-use crate::config::{Reconfiguration, reconfiguration, validate_throttle_rates};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
@@ -16,12 +16,8 @@ use crate::messages::incremental_alter_configs::{
 };
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::records::{ClearElrRecord, ConfigRecord, MetadataRecord};
-use std::collections::BTreeMap;
 
 pub(super) const MIN_ISR: &str = "min.insync.replicas";
-
-/// Configuration changes by name. A value of `None` deletes the setting.
-type Changes = BTreeMap<String, Option<String>>;
 
 /// Returns the ConfigRecord for one setting. A broker resource with an empty name is the cluster-wide default.
 pub(super) fn record(of: (ConfigResourceType, &str), name: &str, value: Option<&str>) -> MetadataRecord {
@@ -43,13 +39,26 @@ pub(super) fn alter_client_quotas(request: &AlterClientQuotasRequest) -> Control
 
 impl QuorumController {
     pub(super) fn alter_configs(&self, request: &IncrementalAlterConfigsRequest) -> ControllerResult {
-        let changed = match request.resource {
-            ConfigResource::Topic(topic) => {
-                self.find(topic).and_then(|_| self.change_settings(topic, &request.settings))
-            }
-            ConfigResource::Broker(broker) => self.reconfigure(broker, &request.settings),
-        };
+        let changed = self.change_resource(request.resource, &request.settings);
         decide(changed, |outcome| IncrementalAlterConfigsResponse { outcome }.into())
+    }
+
+    /// Handles AlterConfigs, and the complete form of IncrementalAlterConfigs.
+    pub(super) fn apply_alteration(&self, alteration: &ConfigAlteration) -> ControllerResult {
+        let changed = alteration
+            .changes(&self.state.stored_settings(alteration.resource), &self.era)
+            .and_then(|changes| self.change_resource(alteration.resource, &changes))
+            .map(|records| if alteration.validate_only { Vec::new() } else { records });
+        decide(changed, |outcome| alteration.response(outcome))
+    }
+
+    fn change_resource(&self, resource: ConfigResource, changes: &Changes) -> Outcome {
+        match resource {
+            ConfigResource::Topic(topic) => {
+                self.find(topic).and_then(|_| self.change_settings(topic, changes))
+            }
+            ConfigResource::Broker(broker) => self.reconfigure(broker, changes),
+        }
     }
 
     /// Validates changes to the configuration of a new or existing topic, and returns the records for them.
@@ -82,34 +91,7 @@ impl QuorumController {
 
     /// Validates changes to one broker's configuration or to the cluster-wide default, and returns the records.
     fn reconfigure(&self, broker: Option<BrokerId>, changes: &Changes) -> Outcome {
-        let fixed = |name: &&String| reconfiguration(name) == Reconfiguration::Refused;
-        let fixed: Vec<&str> = changes.keys().filter(fixed).map(String::as_str).collect();
-        if !fixed.is_empty() {
-            let config_names = fixed.join(", ");
-            let message = format!("Cannot update these configs dynamically: Set({config_names})");
-            return refuse(KafkaError::InvalidRequest, message);
-        }
-        let of_topics = changes.iter().filter_map(|(name, value)| match reconfiguration(name) {
-            Reconfiguration::OfTopics(name) => Some((name.to_owned(), value.clone()?)),
-            _ => None,
-        });
-        let defaults = match self.config.topic_defaults.with(&self.era, &of_topics.collect::<Vec<_>>()) {
-            Ok(defaults) => defaults,
-            Err(error) => return refuse(KafkaError::InvalidRequest, error.to_string()),
-        };
-        if let Err(valid) = defaults.check_default_retention() {
-            return refuse(KafkaError::InvalidRequest, format!("`log.retention.ms` must be {valid}"));
-        }
-        let of_producers =
-            changes.iter().filter(|(name, _)| reconfiguration(name) == Reconfiguration::OfProducers);
-        let of_producers: Vec<_> =
-            of_producers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
-        if let Err(error) = self.config.transactions.reconfigured(&self.era, &of_producers) {
-            return refuse(KafkaError::InvalidRequest, error.to_string());
-        }
-        if let Err(error) = validate_throttle_rates(&self.era, changes) {
-            return refuse(KafkaError::InvalidRequest, error.to_string());
-        }
+        validate_broker_changes(changes, &self.config, &self.era)?;
         if let Some(value) = changes.get(MIN_ISR).filter(|_| self.state.is_elr_enabled()) {
             if broker.is_some() {
                 let message = "Broker-level min.insync.replicas cannot be altered while ELR is enabled.";

@@ -35,6 +35,7 @@ pub mod server;
 mod topic_control;
 mod topic_requests;
 
+use crate::admin::config_alteration::ConfigAlteration;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -332,6 +333,11 @@ impl QuorumController {
             Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
             Request::CompleteCreatePartitions(request) => self.add_partitions(request, env),
             Request::IncrementalAlterConfigs(request) => self.alter_configs(&request),
+            request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
+                self.apply_alteration(&ConfigAlteration::of(request))
+            }
+            Request::CompleteElectLeaders(request) => self.elect_each_leader(request),
+            Request::CompleteAlterPartitionReassignments(request) => self.alter_each_reassignment(&request),
             Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),
             Request::ElectLeaders(request) => self.elect_leaders(&request),
             Request::UpdateFeatures(request) => self.update_features(&request, raft, env),

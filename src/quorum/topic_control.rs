@@ -11,6 +11,12 @@ use crate::messages::Response;
 use crate::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
+use crate::messages::complete_alter_partition_reassignments::{
+    CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse,
+};
+use crate::messages::complete_elect_leaders::{
+    CompleteElectLeadersRequest, CompleteElectLeadersResponse, PartitionResults, first_error,
+};
 use crate::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
 use crate::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use crate::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
@@ -22,6 +28,7 @@ use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
 use crate::node::{Env, Purpose};
+use std::collections::BTreeMap;
 
 /// The records to write for a request, or the error that rejects it.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
@@ -229,25 +236,34 @@ impl QuorumController {
     }
 
     pub(super) fn elect_leaders(&self, request: &ElectLeadersRequest) -> ControllerResult {
-        let election = if request.unclean { Election::Unclean } else { Election::Preferred };
-        let named = !request.partitions.is_empty();
-        let partitions = match named {
-            true => request.partitions.clone(),
-            false => self.state.partitions().map(|(_, partition, _)| partition).collect(),
-        };
-        let (mut records, mut refused) = (Vec::new(), None);
-        for partition in partitions {
+        let named = Some(request.partitions.clone()).filter(|partitions| !partitions.is_empty());
+        let (records, results) = self.run_elections(named, request.unclean);
+        // Report the first error, if any, but still write the records of the elections that succeeded.
+        ControllerResult { records, response: ElectLeadersResponse { outcome: first_error(results) }.into() }
+    }
+
+    pub(super) fn elect_each_leader(&self, request: CompleteElectLeadersRequest) -> ControllerResult {
+        let (records, partitions) = self.run_elections(request.partitions, request.unclean);
+        ControllerResult { records, response: CompleteElectLeadersResponse { partitions }.into() }
+    }
+
+    /// Elects leaders for the `named` partitions, or with `None`, for all partitions that need an election.
+    fn run_elections(
+        &self,
+        named: Option<Vec<TopicPartition>>,
+        unclean: bool,
+    ) -> (Vec<MetadataRecord>, PartitionResults) {
+        let election = if unclean { Election::Unclean } else { Election::Preferred };
+        let is_for_all = named.is_none();
+        let all = || self.state.partitions().map(|(_, partition, _)| partition).collect();
+        let (mut records, mut results) = (Vec::new(), Vec::new());
+        for partition in named.unwrap_or_else(all) {
             match self.elect(partition, election) {
-                Ok(record) => records.push(record),
-                Err(refusal) if named || refusal.error != KafkaError::ElectionNotNeeded => {
-                    refused = refused.or(Some(refusal));
-                }
-                Err(_) => {}
+                Err(refusal) if is_for_all && refusal.error == KafkaError::ElectionNotNeeded => {}
+                result => results.push((partition, result.map(|record| records.push(record)))),
             }
         }
-        // Report the first error, if any, but still write the records of the elections that succeeded.
-        let outcome = refused.map_or(Ok(()), Err);
-        ControllerResult { records, response: ElectLeadersResponse { outcome }.into() }
+        (records, results)
     }
 
     fn elect(&self, partition: TopicPartition, election: Election) -> Result<MetadataRecord, OperatorError> {
@@ -273,16 +289,34 @@ impl QuorumController {
         &self,
         request: &AlterPartitionReassignmentsRequest,
     ) -> ControllerResult {
-        let mut records = Vec::new();
-        let mut refused = None;
-        for (partition, target) in &request.partitions {
-            match self.reassign(*partition, target.as_deref()) {
-                Ok(record) => records.extend(record),
-                Err(refusal) => refused = refused.or(Some(refusal)),
-            }
+        let (records, results) = self.reassign_all(&request.partitions, true);
+        let response = AlterPartitionReassignmentsResponse { outcome: first_error(results) }.into();
+        ControllerResult { records, response }
+    }
+
+    pub(super) fn alter_each_reassignment(
+        &self,
+        request: &CompleteAlterPartitionReassignmentsRequest,
+    ) -> ControllerResult {
+        let (records, partitions) =
+            self.reassign_all(&request.partitions, request.allow_replication_factor_change);
+        ControllerResult {
+            records,
+            response: CompleteAlterPartitionReassignmentsResponse { partitions }.into(),
         }
-        let outcome = refused.map_or(Ok(()), Err);
-        ControllerResult { records, response: AlterPartitionReassignmentsResponse { outcome }.into() }
+    }
+
+    fn reassign_all(
+        &self,
+        targets: &BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
+        allow_replication_factor_change: bool,
+    ) -> (Vec<MetadataRecord>, PartitionResults) {
+        let (mut records, mut results) = (Vec::new(), Vec::new());
+        for (partition, target) in targets {
+            let result = self.reassign(*partition, target.as_deref(), allow_replication_factor_change);
+            results.push((*partition, result.map(|record| records.extend(record))));
+        }
+        (records, results)
     }
 
     pub(super) fn list_reassignments(&self) -> ControllerResult {
@@ -304,6 +338,7 @@ impl QuorumController {
         &self,
         partition: TopicPartition,
         target: Option<&[BrokerId]>,
+        allow_replication_factor_change: bool,
     ) -> Result<Option<MetadataRecord>, OperatorError> {
         let id = self.find(partition.topic)?;
         let Some(state) = self.state.partition(partition) else {
@@ -316,6 +351,13 @@ impl QuorumController {
         match target {
             Some(target) => {
                 self.validate_assignment(target, None)?;
+                let current =
+                    state.replicas.iter().filter(|replica| !state.removing.contains(replica)).count();
+                if !allow_replication_factor_change && target.len() != current {
+                    let message =
+                        format!("The replication factor is changed from {current} to {}", target.len());
+                    return refuse(KafkaError::InvalidReplicationFactor, message);
+                }
                 let mut removing: Vec<BrokerId> =
                     state.replicas.iter().copied().filter(|replica| !target.contains(replica)).collect();
                 removing.sort_unstable();

@@ -19,6 +19,7 @@ use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::log::records::{CONTROL, TRANSACTIONAL};
+use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::*;
 use crate::node::Node;
 use crate::testing::network::Network;
@@ -266,7 +267,20 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("unknown setting", Quorum, set(Some("t"), "none", "1"), InvalidConfig),
             ("bad value", Quorum, set(Some("t"), "segment.ms", "x"), InvalidConfig),
             ("static setting", Quorum, set(None, "broker.rack", "a"), InvalidRequest),
+            ("bad value", ZkBroker, set(Some("t"), "segment.ms", "x"), InvalidConfig),
         ],
+        ApiKey::AlterConfigs => {
+            let replace = |name: &str| alter_configs::AlterConfigsRequest::new(ConfigResource::Topic(t.topic), [(name.into(), "x".into())].into(), false).into();
+            vec![("unknown setting", Leader, replace("none"), InvalidConfig), ("bad value", Controller, replace("segment.ms"), InvalidConfig)]
+        }
+        ApiKey::DescribeConfigs => {
+            let describe = |resource| describe_configs::DescribeConfigsRequest { resources: vec![(resource, Vec::new())], include_synonyms: false }.into();
+            vec![
+                ("unknown topic", Leader, describe(ConfigResource::Topic(Topic::new("none"))), UnknownTopicOrPartition),
+                ("other broker", Leader, describe(ConfigResource::Broker(Some(BrokerId(2)))), InvalidRequest),
+            ]
+        }
+        ApiKey::DescribeAcls | ApiKey::DescribeLogDirs => Vec::new(),
         ApiKey::AlterClientQuotas => {
             let quota = |name: &str, value: &str| alter_client_quotas::AlterClientQuotasRequest { client_id: None, settings: [(name.to_owned(), Some(value.to_owned()))].into() }.into();
             vec![
@@ -399,6 +413,7 @@ fn run<N: Node>(
         let cases = cases(*api, facts);
         assert!(
             !cases.is_empty()
+                || matches!(api, ApiKey::DescribeAcls | ApiKey::DescribeLogDirs)
                 || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions | ApiKey::DescribeCluster),
             "{api:?} has no case"
         );

@@ -24,6 +24,9 @@ use crate::ids::{TopicId, TopicPartition};
 use crate::log::checkpoint::Written;
 use crate::log::log_manager::{LogManager, OpenError};
 use crate::log::partition_log::{LogError, PartitionLog};
+use crate::messages::describe_log_dirs::{
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribedLog, DescribedLogDir,
+};
 use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
 use crate::time::Time;
@@ -182,6 +185,31 @@ impl ReplicaManager {
     pub(super) fn logs_in(&self, directory: usize) -> impl Iterator<Item = &PartitionLog> {
         let current = self.partitions.values().map(|replica| &replica.log);
         current.chain(self.moves.future_logs()).filter(move |log| self.directory_of(log) == directory)
+    }
+
+    /// Handles DescribeLogDirs: lists the log directories, and the requested logs in each.
+    pub(in crate::broker) fn describe_log_dirs(
+        &self,
+        request: &DescribeLogDirsRequest,
+    ) -> DescribeLogDirsResponse {
+        let describe_log = |log: &PartitionLog| {
+            let partition = log.partition();
+            let is_requested = request.partitions.as_ref().is_none_or(|named| named.contains(&partition));
+            let replica = self.partition(partition).filter(|_| is_requested)?;
+            let is_future = self.directory_of(log) != self.directory_of(&replica.log);
+            let target = if is_future { replica.log.end_offset() } else { replica.high_watermark };
+            let offset_lag = (target.0 - log.end_offset().0).max(0);
+            Some(DescribedLog { partition, size: log.size(), offset_lag, is_future })
+        };
+        let directories = self.config.log_dirs.paths.iter().enumerate().map(|(directory, path)| {
+            let logs = match self.is_online(directory) {
+                true => Ok(self.logs_in(directory).filter_map(&describe_log).collect()),
+                false => Err(KafkaError::KafkaStorageError),
+            };
+            let is_cordoned = self.config.log_dirs.cordoned.contains(path);
+            DescribedLogDir { path: Arc::clone(path), logs, is_cordoned }
+        });
+        DescribeLogDirsResponse { directories: directories.collect() }
     }
 
     /// Returns whether a directory has been opened and has not failed.

@@ -2,7 +2,7 @@
 //! `log.retention.hours` are synonyms. When an operator changes any default for topics on a running broker, the broker
 //! rebuilds all of them. If it ignores the synonyms, records are deleted earlier or later than configured.
 //!
-//! The bug also affects ZooKeeper mode from 2.6 on, but dynamic broker settings are simulated only for KRaft.
+//! The bug also affects ZooKeeper mode from 2.6 on. There, only real clients can change the defaults for topics.
 
 use crate::era::Release;
 

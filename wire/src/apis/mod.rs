@@ -1,10 +1,13 @@
 //! The APIs that real clients can use, and how each is translated.
 
 pub(crate) mod api_versions;
+mod configs;
 mod fetch;
 mod list_offsets;
 mod metadata;
+mod metadata;
 mod offset_for_leader_epoch;
+mod operators;
 mod partitions;
 mod produce;
 #[cfg(test)]
@@ -37,6 +40,16 @@ const APIS: &[Api] = &[
     // Groups and transactions.
 
     // Settings and operators' tools.
+    Api::new(ApiKey::DescribeConfigs, configs::describe),
+    Api::new(ApiKey::AlterConfigs, configs::alter),
+    Api::new(ApiKey::IncrementalAlterConfigs, configs::alter_incrementally),
+    Api::new(ApiKey::ElectLeaders, operators::elect_leaders),
+    Api::new(ApiKey::AlterPartitionReassignments, operators::alter_reassignments),
+    Api::new(ApiKey::ListPartitionReassignments, operators::list_reassignments),
+    Api::new(ApiKey::DeleteRecords, operators::delete_records),
+    Api::new(ApiKey::DescribeProducers, operators::describe_producers),
+    Api::new(ApiKey::DescribeLogDirs, operators::describe_log_dirs),
+    Api::new(ApiKey::DescribeAcls, operators::describe_acls),
 ];
 
 /// An API that is offered to clients.

@@ -25,7 +25,7 @@ use crate::broker::groups::InternalTopic;
 use crate::client::backoff::ExponentialBackoff;
 use crate::client::{ClientSettings, NetworkClient};
 use crate::common::Component;
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset, Topic};
@@ -157,9 +157,9 @@ impl KRaftControl {
         &self.image
     }
 
-    /// Returns the default of `unclean.leader.election.enable` for topics that do not override it.
-    pub(in crate::broker) fn allows_unclean_elections(&self) -> bool {
-        self.configs.defaults().unclean_leader_election
+    /// Returns the broker's defaults for topics, including dynamic changes.
+    pub(in crate::broker) fn topic_defaults(&self) -> &TopicConfig {
+        self.configs.defaults()
     }
 
     /// Returns the controller in this process, if there is one, and its Raft client.

@@ -7,14 +7,14 @@
 use super::KRaftControl;
 use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
+use crate::broker::dynamic_defaults::DynamicDefaults;
 use crate::common::client_quota::Limits;
-use crate::config::{BrokerConfig, Reconfiguration, TopicConfig, reconfiguration};
+use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::log::partition_log::PartitionLog;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::update_metadata::UpdateMetadataRequest;
-use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::image::{Change, MetadataImage, PartitionRegistration};
 use crate::node::{Effect, Env, ExitReason, Purpose};
 use crate::note::{Decided, Note, ReplicaNote};
@@ -62,12 +62,9 @@ impl Changes {
 #[derive(Clone, Debug)]
 pub(super) struct Configs {
     era: Arc<Era>,
-    /// The broker's static configuration.
-    static_config: Arc<BrokerConfig>,
+    dynamic: DynamicDefaults,
     /// The broker's defaults for topics, including dynamic changes.
     defaults: TopicConfig,
-    /// Whether a dynamic broker config has set the default of any topic config since the broker started.
-    is_reconfigured: bool,
     known: BTreeMap<Topic, TopicConfig>,
 }
 
@@ -77,8 +74,7 @@ impl Configs {
         Configs {
             era: Arc::clone(era),
             defaults,
-            static_config: Arc::clone(static_config),
-            is_reconfigured: false,
+            dynamic: DynamicDefaults::new(static_config),
             known: BTreeMap::new(),
         }
     }
@@ -90,39 +86,10 @@ impl Configs {
 
     /// Applies dynamic broker configs. Per-broker values take precedence over cluster-wide ones.
     fn read_defaults(&mut self, data: &mut DataPlane, image: &MetadataImage, env: &mut Env<'_>) {
-        let mut dynamic_defaults = Vec::new();
-        let mut transactions = self.static_config.transactions.clone();
-        for name in [String::new(), data.config.id.to_string()] {
-            let set = image.configs.get(&(ConfigResourceType::Broker, name.as_str().into()));
-            let (mut of_topics, mut of_producers) = (Vec::new(), Vec::new());
-            for (name, value) in set.into_iter().flatten() {
-                match reconfiguration(name) {
-                    Reconfiguration::OfTopics(name) => of_topics.push((name.to_owned(), value.to_string())),
-                    Reconfiguration::OfProducers => of_producers.push((name.to_string(), value.to_string())),
-                    Reconfiguration::OfReplication
-                    | Reconfiguration::OfThreads
-                    | Reconfiguration::NotHere
-                    | Reconfiguration::Refused => {}
-                }
-            }
-            self.is_reconfigured |= !of_topics.is_empty();
-            dynamic_defaults.push(of_topics);
-            transactions = transactions.reconfigured(&self.era, &of_producers).unwrap_or(transactions);
-        }
-        self.defaults = env.decide(self.era.rules.log_setting_synonyms, |rule| {
-            let base = match self.is_reconfigured && rule.are_lost() {
-                true => &*self.static_config.topic_defaults_without_synonyms,
-                false => &self.static_config.topic_defaults,
-            };
-            dynamic_defaults.iter().fold(base.clone(), |base, set| base.with(&self.era, set).unwrap_or(base))
-        });
+        self.defaults = self.dynamic.apply(image.dynamic_settings(data.config.id), data, env);
         let setting = |broker, name: &str| image.broker_setting(broker, name);
         data.set_threads(setting);
         data.replicas.set_throttle_rates(setting, env);
-        if transactions != data.config.transactions {
-            Arc::make_mut(&mut data.config).transactions = transactions;
-            data.replicas.config = Arc::clone(&data.config);
-        }
     }
 
     fn read(&mut self, topic: Topic, image: &MetadataImage, env: &mut Env<'_>) -> &TopicConfig {

@@ -217,10 +217,15 @@ impl ZooKeeperControl {
                     let setting = |broker, name: &str| self.broker_setting(broker, name);
                     data.set_threads(setting);
                     data.replicas.set_throttle_rates(setting, env);
+                    let dynamic = self.dynamic_settings(data.config.id);
+                    let defaults = self.dynamic_defaults.apply(dynamic, data, env);
+                    Arc::make_mut(&mut self.configs).set_defaults(defaults, &mut self.session, env);
                 }
             }
             self.requests.on_configs_read(&read);
             self.apply_control_requests(data, env);
+        } else if self.config_requests.contains_key(&ticket) {
+            self.on_config_request_outcome(ticket, outcome, data, env);
         } else if self.creating_offsets.as_ref().is_some_and(|creating| creating.ticket == ticket) {
             self.on_offsets_topic_outcome(outcome, data, env);
         } else if self.topic_admin.awaits(ticket) {

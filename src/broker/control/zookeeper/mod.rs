@@ -9,6 +9,7 @@
 //! | [`TopicConfigs`]    | topic configs                                           |
 //! | `lifecycle`         | start-up, registration, session expiry                  |
 //! | `requests`          | LeaderAndIsr, StopReplica, UpdateMetadata               |
+//! | `config_requests`   | DescribeConfigs, AlterConfigs, IncrementalAlterConfigs  |
 //! | `isr_writer`        | ISR changes that leaders write to ZooKeeper             |
 //! | `log_dir_events`    | notifications of failed log directories                 |
 //! | `shutdown`          | controlled shutdown and exit                            |
@@ -16,6 +17,7 @@
 //! | `topic_admin`       | creation and deletion of topics for real clients        |
 //! | `producer_ids`      | allocation of producer id blocks                        |
 
+mod config_requests;
 pub(in crate::broker) mod isr_writer;
 pub mod lifecycle;
 mod log_dir_events;
@@ -30,6 +32,7 @@ pub mod topic_configs;
 pub use requests::{CarriedOut, Control};
 
 use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
+use crate::broker::dynamic_defaults::DynamicDefaults;
 use crate::common::Component;
 use crate::common::znode::broker_entity;
 use crate::config::BrokerConfig;
@@ -42,12 +45,13 @@ use crate::node::{Channel, ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::Phase;
 use crate::time::Time;
 use crate::zookeeper::session::{Session, SessionEvent, Ticket};
+use config_requests::ConfigRequest;
 use isr_writer::IsrWriter;
 use lifecycle::Lifecycle;
 use offsets_topic::TopicCreation;
 use producer_ids::PendingClaim;
 use shutdown::Shutdown;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use to_controller::ToController;
 use topic_admin::TopicAdmin;
@@ -60,6 +64,9 @@ pub(in crate::broker) struct ZooKeeperControl {
     controller: Arc<KafkaController>,
     to_controller: ToController,
     configs: Arc<TopicConfigs>,
+    dynamic_defaults: DynamicDefaults,
+    /// The config requests of admin clients, by the ZooKeeper operations that they wait for.
+    config_requests: BTreeMap<Ticket, ConfigRequest>,
     lifecycle: Lifecycle,
     requests: Control,
     isr_writer: IsrWriter,
@@ -91,6 +98,8 @@ impl ZooKeeperControl {
             )),
             to_controller: ToController::new(config, era, Component::ZooKeeperControllerChannel.number()),
             configs: Arc::new(TopicConfigs::new(era, &config.topic_defaults)),
+            dynamic_defaults: DynamicDefaults::new(config),
+            config_requests: BTreeMap::new(),
             lifecycle: Lifecycle::new(),
             requests: Control::new(),
             isr_writer: IsrWriter::new(era.rules.expired_isr_write),

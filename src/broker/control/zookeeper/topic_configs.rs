@@ -6,9 +6,8 @@
 //! 4. A notification can also name another entity, such as a client with quotas. Notifications are never removed, so a
 //!    broker that starts finds every such entity through them.
 //!
-//! Left out: configs of users; broker settings other than throttle rates, thread pools and connection limits; removal
-//! of notifications after 15 minutes; validation of a topic's config against the message format. An invalid config
-//! (which Kafka's tools refuse to write) is treated as empty.
+//! Left out: configs of users; removal of notifications after 15 minutes; validation of a topic's config against the
+//! message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
 use crate::config::TopicConfig;
@@ -90,6 +89,19 @@ impl TopicConfigs {
     /// Returns a topic's config, if it has been read.
     pub fn get(&self, topic: Topic) -> Option<&TopicConfig> {
         self.known.get(&topic)
+    }
+
+    /// Returns the broker's defaults for topics, including dynamic changes.
+    pub(super) fn defaults(&self) -> &TopicConfig {
+        &self.defaults
+    }
+
+    /// Replaces the broker's defaults for topics. If they change, the configs of all known topics are read again.
+    pub(super) fn set_defaults(&mut self, defaults: TopicConfig, session: &mut Session, env: &mut Env<'_>) {
+        if defaults != self.defaults {
+            self.defaults = defaults;
+            self.read(self.known.keys().copied().collect(), session, env);
+        }
     }
 
     /// Removes a deleted topic from the cache, because a new topic of the same name may have a different config.

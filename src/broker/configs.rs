@@ -1,0 +1,152 @@
+//! Handles DescribeConfigs, AlterConfigs and IncrementalAlterConfigs (`ConfigHelper`, `ConfigAdminManager`).
+//!
+//! A KRaft broker describes its metadata image, and forwards changes to the controller. A broker in ZooKeeper mode
+//! reads and writes the config znodes itself. In both modes, the broker first validates a change of broker settings.
+//!
+//! A broker rejects a dynamic change that the simulation would not apply, so that DescribeConfigs never reports a value
+//! other than the one in use.
+
+use super::Broker;
+use super::apis::RequestContext;
+use super::control::ControlPlane::{KRaft, ZooKeeper};
+use super::data_plane::DataPlane;
+use crate::admin::config_alteration::{ConfigAlteration, validate_broker_changes};
+use crate::command::{OperatorError, refuse};
+use crate::config::{
+    ConfigDescriber, StoredSettings, has_dynamic_broker_settings, needs_restart_in_simulation,
+    validate_broker_values,
+};
+use crate::era::Release;
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, Topic};
+use crate::messages::Request;
+use crate::messages::describe_configs::{ConfigEntry, DescribeConfigsRequest, DescribeConfigsResponse};
+use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::node::{Env, ReplyTo};
+
+/// Whether DescribeConfigs returns an error for a topic that does not exist. Older releases return the defaults.
+const REPORTS_UNKNOWN_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 0, 0), true)];
+
+impl Broker {
+    pub(super) fn on_describe_configs(
+        &mut self,
+        reply_to: ReplyTo,
+        request: DescribeConfigsRequest,
+        env: &mut Env<'_>,
+    ) {
+        match &mut self.control {
+            ZooKeeper(control) => control.describe_configs(reply_to, request, &self.data, env),
+            KRaft(control) => {
+                let (data, image) = (&self.data, control.image());
+                let dynamic = image.dynamic_settings(data.config.id);
+                let mut describer =
+                    ConfigDescriber::new(&data.era, &data.config, true, dynamic, control.topic_defaults());
+                let is_combined = control.as_controller().is_some();
+                describer
+                    .add_static("process.roles", if is_combined { "broker,controller" } else { "broker" });
+                let of_topic = |topic| Ok(image.stored_settings(ConfigResource::Topic(topic)));
+                env.reply(reply_to, data.describe_configs(&request, &describer, of_topic).into());
+            }
+        }
+    }
+
+    /// Handles an AlterConfigs or IncrementalAlterConfigs request.
+    pub(super) fn on_alter_configs(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
+        let alteration = ConfigAlteration::of(request.clone());
+        if let ConfigResource::Broker(broker) = alteration.resource
+            && let outcome @ Err(_) = self.validate_broker_alteration(broker, &alteration)
+        {
+            return env.reply(context.reply_to, alteration.response(outcome));
+        }
+        match &mut self.control {
+            ZooKeeper(control) => control.alter_configs(context.reply_to, alteration, &self.data, env),
+            KRaft(control) => control.forward(context, request, env),
+        }
+    }
+
+    /// Validates a change to the settings of the broker `of`, or with `None`, to the cluster-wide defaults.
+    fn validate_broker_alteration(
+        &self,
+        of: Option<BrokerId>,
+        alteration: &ConfigAlteration,
+    ) -> Result<(), OperatorError> {
+        let (config, era) = (&self.data.config, &self.data.era);
+        if !has_dynamic_broker_settings(era) {
+            let message = "AlterConfigs is only supported for topics, but resource type is BROKER";
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        of.map_or(Ok(()), |broker| self.data.check_own_id(broker))?;
+        let dynamic = match &self.control {
+            ZooKeeper(control) => control.dynamic_settings(config.id),
+            KRaft(control) => control.image().dynamic_settings(config.id),
+        };
+        let stored = |broker: Option<BrokerId>| &dynamic[usize::from(broker.is_some())];
+        let changes = alteration.changes(stored(of), era)?;
+        validate_broker_changes(&changes, config, era)?;
+        let set: Vec<_> =
+            changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
+        validate_broker_values(era, &set)
+            .or_else(|error| refuse(KafkaError::InvalidRequest, error.to_string()))?;
+        let has_zookeeper = matches!(self.control, ZooKeeper(_));
+        if let Some((name, _)) = set.iter().find(|(name, _)| needs_restart_in_simulation(name, has_zookeeper))
+        {
+            let message =
+                format!("Trial does not simulate a dynamic change of {name}. Start the broker with it.");
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        self.validate_resize(of, &changes, |broker, name| stored(broker).get(name).map(String::as_str))
+    }
+}
+
+impl DataPlane {
+    /// Builds the response to a DescribeConfigs request. `of_topic` returns the overrides of a topic.
+    pub(super) fn describe_configs(
+        &self,
+        request: &DescribeConfigsRequest,
+        describer: &ConfigDescriber<'_>,
+        of_topic: impl Fn(Topic) -> Result<StoredSettings, OperatorError>,
+    ) -> DescribeConfigsResponse {
+        let describe =
+            |(resource, names): &(ConfigResource, Vec<String>)| -> Result<Vec<ConfigEntry>, OperatorError> {
+                let mut entries = match *resource {
+                    ConfigResource::Topic(topic) => {
+                        self.check_described_topic(topic)?;
+                        describer.topic(&of_topic(topic)?)
+                    }
+                    ConfigResource::Broker(Some(broker)) => {
+                        self.check_own_id(broker)?;
+                        describer.broker()
+                    }
+                    ConfigResource::Broker(None) => describer.cluster_defaults(),
+                };
+                entries.retain(|entry| names.is_empty() || names.contains(&entry.name));
+                if !request.include_synonyms {
+                    entries.iter_mut().for_each(|entry| entry.synonyms = Vec::new());
+                }
+                Ok(entries)
+            };
+        DescribeConfigsResponse { results: request.resources.iter().map(describe).collect() }
+    }
+
+    fn check_described_topic(&self, topic: Topic) -> Result<(), OperatorError> {
+        let is_unknown = self.replicas.metadata.partitions_of(topic).is_none();
+        if is_unknown && self.era.release.look_up(REPORTS_UNKNOWN_TOPIC) == Some(&true) {
+            return refuse(
+                KafkaError::UnknownTopicOrPartition,
+                "This server does not host this topic-partition.",
+            );
+        }
+        Ok(())
+    }
+
+    /// Rejects a request for the settings of another broker.
+    fn check_own_id(&self, requested: BrokerId) -> Result<(), OperatorError> {
+        let own = self.config.id;
+        if requested != own {
+            let message =
+                format!("Unexpected broker id, expected {own} or empty string, but received {requested}");
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        Ok(())
+    }
+}
