@@ -5,7 +5,6 @@ mod configs;
 mod fetch;
 mod list_offsets;
 mod metadata;
-mod metadata;
 mod offset_for_leader_epoch;
 mod operators;
 mod partitions;
