@@ -287,6 +287,8 @@ further_codes! {
     MISMATCHED_ENDPOINT_TYPE = 114;
     /// The request names an unknown type of listener (KIP-919).
     UNSUPPORTED_ENDPOINT_TYPE = 115;
+    /// The pattern in the request is not a valid regular expression.
+    INVALID_REGULAR_EXPRESSION = 128;
 }
 
 impl ErrorCode {

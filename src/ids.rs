@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Mutex, MutexGuard};
 
 /// The producer id and epoch that identify the writer of a batch (`ProducerIdAndEpoch`).
 pub type ProducerIdAndEpoch = (i64, i16);
@@ -225,12 +225,16 @@ impl Sub for Offset {
 #[derive(Copy, Clone)]
 pub struct Topic(&'static &'static str);
 
+/// Locks the table of all interned topic names.
+fn interned_names() -> MutexGuard<'static, BTreeMap<&'static str, Topic>> {
+    static NAMES: Mutex<BTreeMap<&'static str, Topic>> = Mutex::new(BTreeMap::new());
+    NAMES.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+}
+
 impl Topic {
     /// Returns the interned topic with this name.
     pub fn new(name: &str) -> Topic {
-        static NAMES: OnceLock<Mutex<BTreeMap<&'static str, Topic>>> = OnceLock::new();
-        let mut names =
-            NAMES.get_or_init(Mutex::default).lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let mut names = interned_names();
         if let Some(known) = names.get(name) {
             return *known;
         }
@@ -238,6 +242,12 @@ impl Topic {
         let topic = Topic(Box::leak(Box::new(kept)));
         names.insert(kept, topic);
         topic
+    }
+
+    /// Returns the topic with this name if the name is already interned, without interning it. All runs of a process
+    /// share the names, so a caller must treat `None` like a topic that does not exist.
+    pub fn existing(name: &str) -> Option<Topic> {
+        interned_names().get(name).copied()
     }
 
     /// The maximum length of a topic name (`MAX_NAME_LENGTH`).

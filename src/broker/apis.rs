@@ -170,6 +170,19 @@ impl Broker {
             (Request::OffsetCommit(request), _) => data.on_offset_commit(context, request, env),
             (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, &request, env),
 
+            // Admin requests about groups.
+            (Request::DescribeGroups(request), _) => {
+                env.reply(reply_to, data.group_coordinator().describe(&request.group, version).into());
+            }
+            (Request::ConsumerGroupDescribe(request), _) => {
+                env.reply(reply_to, data.group_coordinator().describe_consumer_group(&request.group).into());
+            }
+            (Request::ListGroups(request), _) => env.reply(reply_to, data.groups.list(&request).into()),
+            (Request::DeleteGroups(request), _) => {
+                data.group_coordinator().on_delete_group(context.requester(), &request.group, env);
+            }
+            (Request::OffsetDelete(request), _) => data.on_offset_delete(context, &request, env),
+
             // Requests of idempotent and transactional producers.
             (Request::InitProducerId(request), _) => data.on_init_producer_id(context, request, env),
             (Request::AddPartitionsToTxn(request), _) => {
@@ -181,6 +194,10 @@ impl Broker {
             (Request::WriteTxnMarkers(request), _) => data.on_write_txn_markers(reply_to, request, env),
             (Request::ListTransactions(_), _) => {
                 env.reply(reply_to, data.with_transactions().coordinator.list().into());
+            }
+            (Request::CompleteListTransactions(request), _) => {
+                let response = data.with_transactions().coordinator.list_filtered(&request, env.wall);
+                env.reply(reply_to, response.into());
             }
             (Request::DescribeTransactions(request), _) => {
                 let coordinator = &data.with_transactions().coordinator;

@@ -26,6 +26,7 @@ use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
+use crate::messages::offset_delete::OffsetDeleteRequest;
 use crate::messages::offset_fetch::OffsetFetchRequest;
 use crate::node::Env;
 use crate::time::Time;
@@ -125,6 +126,18 @@ impl DataPlane {
     ) {
         self.count_offsets_partitions();
         self.groups.on_offset_fetch(context.requester(), request, env);
+    }
+
+    /// Handles OffsetDelete.
+    pub(super) fn on_offset_delete(
+        &mut self,
+        context: RequestContext,
+        request: &OffsetDeleteRequest,
+        env: &mut Env<'_>,
+    ) {
+        self.count_offsets_partitions();
+        let exists = |partition| self.replicas.metadata.contains(partition);
+        self.groups.make_mut().on_offset_delete(context.requester(), request, exists, env);
     }
 
     /// Removes from an offset commit the partitions that are not in the metadata cache. Returns the removed partitions,

@@ -12,6 +12,9 @@
 //! Each message starts with its version. A member that supports only an older version reads the fields that it knows,
 //! and ignores the rest.
 //!
+//! Topic names are interned and never freed. Bytes that may come from a real client are therefore decoded with the
+//! functions that intern no name: [`read_topics`], [`read_known_assignment`] and `read_known_subscription`.
+//!
 //! Left out: user data of an assignment, which none of Kafka's assignors has.
 
 use super::assignor::Subscription;
@@ -25,6 +28,9 @@ use bytes::Bytes;
 /// added both versions 2 and 3.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 0), (Release::new(2, 4, 0), 1), (Release::new(3, 4, 0), 3)];
+
+/// The protocol type of a group of consumers.
+pub const PROTOCOL_TYPE: &str = "consumer";
 
 /// How a release orders topics and partitions in encoded subscriptions and assignments.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -87,14 +93,42 @@ pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
 /// # Errors
 /// Returns `Malformed` if the bytes are not a valid subscription.
 pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
+    read_subscription_with(bytes, era, |name| Some(Topic::new(name)))
+}
+
+/// Decodes a subscription, without the topics whose names are not interned.
+pub(crate) fn read_known_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
+    read_subscription_with(bytes, era, Topic::existing)
+}
+
+/// Decodes only the topics of a subscription, as the group coordinator does: it reads every version as version 0.
+/// `look_up` returns the topic for a name, or `None` to leave the name out.
+///
+/// # Errors
+/// Returns `Malformed` if the bytes do not start with a valid subscription of version 0.
+pub fn read_topics(
+    bytes: &Bytes,
+    mut look_up: impl FnMut(&str) -> Option<Topic>,
+) -> Result<Vec<Topic>, Malformed> {
+    let mut reader = Reader::new(bytes);
+    reader.int16()?;
+    let topics = reader.list(|reader| Ok(look_up(&reader.string()?)))?;
+    reader.nullable_bytes()?;
+    Ok(topics.into_iter().flatten().collect())
+}
+
+/// Returns the topic for a decoded name, or `None` to leave the name out.
+type LookUp = fn(&str) -> Option<Topic>;
+
+fn read_subscription_with(bytes: &Bytes, era: &Era, look_up: LookUp) -> Result<Subscription, Malformed> {
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?.min(newest_version(era));
     if version < 0 {
         return Err(Malformed);
     }
-    let topics = reader.list(|reader| Ok(Topic::new(&reader.string()?)))?;
+    let topics = reader.list(|reader| Ok(look_up(&reader.string()?)))?.into_iter().flatten().collect();
     let user_data = reader.nullable_bytes()?;
-    let owned = if version >= 1 { read_partitions(&mut reader)? } else { Vec::new() };
+    let owned = if version >= 1 { read_partitions(&mut reader, look_up)? } else { Vec::new() };
     let generation = if version >= 2 { Some(reader.int32()?) } else { None };
     let rack = if version >= 3 { reader.nullable_string()?.filter(|rack| !rack.is_empty()) } else { None };
     // In the encoded subscription, -1 means that there is no generation.
@@ -117,11 +151,23 @@ pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) 
 /// Returns `Malformed` if the bytes are not a valid assignment. Empty bytes are not valid either. A member receives
 /// empty bytes if the group leader has left that member out of the assignment.
 pub fn read_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
+    read_assignment_with(bytes, |name| Some(Topic::new(name)))
+}
+
+/// Decodes an assignment, without the partitions of topics whose names are not interned. No such topic exists.
+///
+/// # Errors
+/// Returns `Malformed` if the bytes are not a valid assignment.
+pub fn read_known_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
+    read_assignment_with(bytes, Topic::existing)
+}
+
+fn read_assignment_with(bytes: &Bytes, look_up: LookUp) -> Result<Vec<TopicPartition>, Malformed> {
     let mut reader = Reader::new(bytes);
     if reader.int16()? < 0 {
         return Err(Malformed);
     }
-    let partitions = read_partitions(&mut reader)?;
+    let partitions = read_partitions(&mut reader, look_up)?;
     reader.nullable_bytes()?;
     Ok(partitions)
 }
@@ -158,15 +204,15 @@ fn write_partitions(writer: &mut Writer, by_topic: &ByTopic) {
     }
 }
 
-fn read_partitions(reader: &mut Reader) -> Result<Vec<TopicPartition>, Malformed> {
+fn read_partitions(reader: &mut Reader, look_up: LookUp) -> Result<Vec<TopicPartition>, Malformed> {
     let by_topic = reader.list(|reader| {
-        let topic = Topic::new(&reader.string()?);
-        Ok((topic, reader.list(Reader::int32)?))
+        let topic = look_up(&reader.string()?);
+        Ok(topic.zip(Some(reader.list(Reader::int32)?)))
     })?;
     let of = |(topic, partitions): (Topic, Vec<i32>)| {
         partitions.into_iter().map(move |partition| TopicPartition { topic, partition })
     };
-    Ok(by_topic.into_iter().flat_map(of).collect())
+    Ok(by_topic.into_iter().flatten().flat_map(of).collect())
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 //!
 //! A fenced static member (KIP-345) gets FENCED_INSTANCE_ID before any other check.
 
+use super::admin::Deletion;
 use super::join::{NEW_MEMBER_JOIN_TIMEOUT, StaticRejoin};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
@@ -54,6 +55,8 @@ pub(super) enum OnAppend {
     /// When the append completes, the coordinator marks the offsets of a TxnOffsetCommit as written, and responds to
     /// the request.
     TxnCommit(TxnCommit),
+    /// When the append of the tombstones completes, the coordinator responds to DeleteGroups or OffsetDelete.
+    Delete(Deletion),
 }
 
 /// The group coordinator of one broker.
@@ -289,6 +292,9 @@ impl GroupCoordinator {
         if let OnAppend::TxnCommit(commit) = on_append {
             return self.on_txn_commit_stored(&name, commit, stored, env);
         }
+        if let OnAppend::Delete(deletion) = on_append {
+            return self.on_deletion_stored(&name, deletion, stored, env);
+        }
         if let OnAppend::Commit { requester, offsets, refused } = on_append {
             return self.on_offsets_stored(&name, requester, offsets, refused, stored, env);
         }
@@ -306,7 +312,7 @@ impl GroupCoordinator {
                     &mut context,
                 );
             }
-            OnAppend::Nothing | OnAppend::Commit { .. } | OnAppend::TxnCommit(_) => {}
+            OnAppend::Nothing | OnAppend::Commit { .. } | OnAppend::TxnCommit(_) | OnAppend::Delete(_) => {}
         }
     }
 

@@ -91,11 +91,7 @@ impl GroupCoordinator {
                 group.offsets.contains_key(partition) || has_tombstones && group.is_pending(*partition)
             };
             let gone = deleted.iter().copied().filter(needs_tombstone).collect();
-            group.pending_commits.retain(|partition, _| !deleted.contains(partition));
-            group.pending_txn_offsets.retain(|_, pending| {
-                pending.retain(|partition, _| !deleted.contains(partition));
-                !pending.is_empty()
-            });
+            group.remove_pending_offsets(|partition| deleted.contains(partition));
             gone
         });
     }
@@ -109,9 +105,7 @@ impl GroupCoordinator {
                 group.offsets.remove(partition);
                 group.changes.count(*partition);
             }
-            let is_pending = !group.pending_commits.is_empty() || !group.pending_txn_offsets.is_empty();
-            let has_offsets = !group.offsets.is_empty() || is_pending;
-            let is_dead = group.state == GroupState::Empty && !has_offsets;
+            let is_dead = group.is_unused();
             let offset =
                 |partition: &TopicPartition| Key::Offset { group: name.clone(), partition: *partition };
             let mut keys: Vec<Key> = gone.iter().map(offset).collect();
@@ -136,6 +130,21 @@ impl GroupCoordinator {
 }
 
 impl Group {
+    /// Returns whether the group has no members, and neither committed nor pending offsets.
+    pub(super) fn is_unused(&self) -> bool {
+        let is_pending = !self.pending_commits.is_empty() || !self.pending_txn_offsets.is_empty();
+        self.state == GroupState::Empty && self.offsets.is_empty() && !is_pending
+    }
+
+    /// Removes the pending offsets of the selected partitions, including those of open transactions.
+    pub(super) fn remove_pending_offsets(&mut self, is_selected: impl Fn(&TopicPartition) -> bool) {
+        self.pending_commits.retain(|partition, _| !is_selected(partition));
+        self.pending_txn_offsets.retain(|_, pending| {
+            pending.retain(|partition, _| !is_selected(partition));
+            !pending.is_empty()
+        });
+    }
+
     fn users(&self) -> Users {
         match (&self.protocol_type, self.state) {
             (None, _) => Users::Simple,
@@ -153,13 +162,9 @@ impl Group {
         now: Timestamp,
     ) -> bool {
         let committed = &known.committed;
-        let is_subscribed = || match &self.subscribed {
-            Some(topics) => topics.contains(&partition.topic),
-            None => true,
-        };
         let from = match runs {
             Runs::Never => return false,
-            Runs::FromCommitUnlessSubscribed if is_subscribed() => return false,
+            Runs::FromCommitUnlessSubscribed if self.is_subscribed_to(partition.topic) => return false,
             Runs::FromCommit | Runs::FromCommitUnlessSubscribed => committed.commit_timestamp,
             Runs::FromEmpty => self.state_since.unwrap_or(committed.commit_timestamp),
         };

@@ -79,9 +79,11 @@ impl GroupCoordinator {
     fn accept_join(&self, request: &JoinGroupRequest) -> Result<(), KafkaError> {
         self.check_status(&request.group)?;
         let prefix = request.instance.as_ref().unwrap_or(&request.client);
-        if prefix.len() + MEMBER_ID_SUFFIX > i16::MAX as usize || !fits_string_field(&request.client) {
-            // The member id or client id is too long for a string field. Kafka throws an exception when it serializes
-            // such a member's metadata, so the client gets UNKNOWN_SERVER_ERROR.
+        let protocols = request.protocols.iter().map(|(name, _)| name);
+        let mut names = [&request.client, &request.protocol_type].into_iter().chain(protocols);
+        if prefix.len() + MEMBER_ID_SUFFIX > i16::MAX as usize || !names.all(|name| fits_string_field(name)) {
+            // The member id or another name is too long for a string field. Kafka throws an exception when it
+            // serializes such a member's metadata, so the client gets UNKNOWN_SERVER_ERROR.
             return Err(KafkaError::UnknownServerError);
         }
         let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;
@@ -150,6 +152,10 @@ impl Group {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         if self.pending.contains_key(id) {
+            if request.instance.is_some() {
+                // Only a dynamic member is given a pending member id. Kafka throws an exception for a static one.
+                return Err(KafkaError::UnknownServerError);
+            }
             self.add_member(requester, id.clone(), request, context);
             return Ok(());
         }

@@ -12,6 +12,9 @@ use crate::time::{Micros, Time, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+/// The host address of every group member, in Java's notation. Simulated nodes have no IP addresses.
+pub(super) const CLIENT_HOST: &str = "/127.0.0.1";
+
 /// The state of a consumer group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum GroupState {
@@ -352,7 +355,7 @@ impl Group {
     ///
     /// # Panics
     /// If the group is not in PreparingRebalance, or has members but none of them is the leader.
-    pub fn next_generation(&mut self, era: &Era, now: Timestamp) {
+    pub fn next_generation(&mut self, _era: &Era, now: Timestamp) {
         let leads = self.leader.as_ref().is_some_and(|leader| self.has(leader));
         assert!(
             leads || self.members.is_empty(),
@@ -361,25 +364,36 @@ impl Group {
         );
         self.generation += 1;
         self.protocol = (!self.members.is_empty()).then(|| self.select_protocol());
-        self.subscribed = self.subscribed_topics(era);
+        self.subscribed = self.subscribed_topics();
         match self.members.is_empty() {
             true => self.transition(GroupState::Empty, now),
             false => self.transition(GroupState::CompletingRebalance, now),
         }
     }
 
+    /// Returns whether the group's protocol type is `consumer`. The subscriptions and assignments of other protocol
+    /// types, such as `connect`, have formats of their own.
+    pub fn is_of_consumers(&self) -> bool {
+        self.protocol_type.as_deref() == Some(protocol::PROTOCOL_TYPE)
+    }
+
+    /// Returns whether a member of this generation subscribes to a topic. Returns true if that is not known.
+    pub(super) fn is_subscribed_to(&self, topic: Topic) -> bool {
+        self.subscribed.as_ref().is_none_or(|topics| topics.contains(&topic))
+    }
+
     /// Returns the topics that the members subscribe to, if they use the consumer protocol (`computeSubscribedTopics`).
-    fn subscribed_topics(&self, era: &Era) -> Option<BTreeSet<Topic>> {
-        if self.protocol_type.as_deref() != Some("consumer") {
+    /// Names that are not interned are left out, because a real client may send any number of them.
+    fn subscribed_topics(&self) -> Option<BTreeSet<Topic>> {
+        if !self.is_of_consumers() {
             return None;
         }
         let protocol = self.protocol.as_deref().unwrap_or_default();
-        let topics = |member: &Member| {
-            let subscription = protocol::read_subscription(&member.subscription(protocol), era);
-            subscription.ok().map(|subscription| subscription.topics)
-        };
-        let topics: Option<Vec<Vec<Topic>>> = self.members.iter().map(topics).collect();
-        topics.map(|topics| topics.into_iter().flatten().collect())
+        let mut topics = BTreeSet::new();
+        for member in &self.members {
+            topics.extend(protocol::read_topics(&member.subscription(protocol), Topic::existing).ok()?);
+        }
+        Some(topics)
     }
 
     /// Changes the state of the group (`transitionTo`).
@@ -443,7 +457,7 @@ impl Group {
             member: member.id.clone(),
             instance: member.instance.clone(),
             client: member.client.clone(),
-            host: "/127.0.0.1".into(),
+            host: CLIENT_HOST.into(),
             rebalance_timeout: member.rebalance_timeout.millis() as i32,
             session_timeout: member.session_timeout.millis() as i32,
             subscription: member.subscription(protocol),
@@ -482,7 +496,7 @@ impl Group {
         group.generation = value.generation;
         group.protocol_type = Some(value.protocol_type).filter(|protocol_type| !protocol_type.is_empty());
         (group.protocol, group.leader) = (value.protocol, value.leader);
-        group.subscribed = group.subscribed_topics(era);
+        group.subscribed = group.subscribed_topics();
         group
     }
 

@@ -34,14 +34,15 @@
 //! | [`transactions`] | offsets that are committed in a transaction                               |
 //! | [`loading`]      | loading groups from the log                                               |
 //! | [`expiry`]       | the expiration of offsets and groups                                      |
+//! | `admin`          | describing, listing and deleting groups; OffsetDelete                     |
 //! | [`records`]      | the record format of `__consumer_offsets`                                 |
 //!
 //! The coordinator does not read or write a log itself. It queues writes ([`coordinator::Store`]), and the broker
 //! reports their results. In Kafka each group has a lock and its callbacks run on many threads; here a step is atomic.
 //!
-//! Left out: `group.max.size` (KIP-389), deletion of groups and of offsets by an operator, authorization,
-//! quotas, the newer protocol (KIP-848).
+//! Left out: `group.max.size` (KIP-389), authorization, quotas, the newer protocol (KIP-848).
 
+mod admin;
 pub mod coordinator;
 pub mod expiry;
 pub mod join;

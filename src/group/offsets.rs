@@ -200,11 +200,11 @@ fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> Committ
     }
 }
 
-/// Returns whether this release reports failed offset commits with the error codes of the new group coordinator
-/// (`GroupCoordinatorService`, from 4.0 on).
-pub(super) fn has_new_errors(era: &Era) -> bool {
-    const NEW_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
-    era.release.look_up(NEW_ERRORS) == Some(&true)
+/// Returns whether this release has the new group coordinator (`GroupCoordinatorService`, from 4.0 on), which responds
+/// differently to failed offset commits and to admin requests.
+pub(super) fn is_new_coordinator(era: &Era) -> bool {
+    const IS_NEW: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
+    era.release.look_up(IS_NEW) == Some(&true)
 }
 
 fn has_expire_timestamp(era: &Era) -> bool {
@@ -214,8 +214,8 @@ fn has_expire_timestamp(era: &Era) -> bool {
 /// Maps the error of appending an offset commit to the error that the client receives.
 pub(super) fn commit_error(error: KafkaError, era: &Era) -> KafkaError {
     match error {
-        KafkaError::RequestTimedOut if has_new_errors(era) => KafkaError::CoordinatorNotAvailable,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge if has_new_errors(era) => {
+        KafkaError::RequestTimedOut if is_new_coordinator(era) => KafkaError::CoordinatorNotAvailable,
+        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge if is_new_coordinator(era) => {
             KafkaError::UnknownServerError
         }
         KafkaError::UnknownTopicOrPartition

@@ -80,10 +80,17 @@ impl Group {
                 self.join = Some(DelayedJoin::Initial { at: context.env.now + next, delay: next, remaining });
             }
             _ if context.era.rules.missing_member.is_awaited() && !self.have_all_joined() => {
-                self.join = Some(DelayedJoin::Rebalance { at: context.env.now + self.rebalance_timeout() });
+                self.wait_again(context);
             }
             _ => self.complete_join(context),
         }
+    }
+
+    /// Waits for another rebalance timeout. A client may send a timeout of zero, so the wait lasts at least one
+    /// millisecond, which is the resolution of Kafka's timers.
+    fn wait_again(&mut self, context: &GroupContext<'_, '_>) {
+        let timeout = self.rebalance_timeout().max(Micros::from_millis(1));
+        self.join = Some(DelayedJoin::Rebalance { at: context.env.now + timeout });
     }
 
     fn complete_join(&mut self, context: &mut GroupContext<'_, '_>) {
@@ -101,7 +108,7 @@ impl Group {
         if !self.elect_joined_leader() && !self.members.is_empty() {
             // The only remaining members are static members that have not rejoined. The coordinator keeps waiting until
             // they rejoin or their sessions expire.
-            self.join = Some(DelayedJoin::Rebalance { at: context.env.now + self.rebalance_timeout() });
+            self.wait_again(context);
             return;
         }
         self.next_generation(context.era, context.env.wall);

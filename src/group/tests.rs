@@ -1,6 +1,7 @@
 //! Tests of the group coordinator in isolation, with an in-memory log. Where Kafka releases differ, a test has a table
 //! with one case per release.
 
+mod admin;
 mod commits;
 mod expiry;
 mod loading;
@@ -105,6 +106,12 @@ impl Bench {
             }
             Request::OffsetFetch(fetch) => {
                 self.coordinator.on_offset_fetch(requester, &fetch.for_version(version), &mut env);
+            }
+            Request::DeleteGroups(delete) => {
+                self.coordinator.on_delete_group(requester, &delete.group, &mut env)
+            }
+            Request::OffsetDelete(delete) => {
+                self.coordinator.on_offset_delete(requester, &delete, |_| true, &mut env)
             }
             other => unreachable!("{other:?}"),
         }

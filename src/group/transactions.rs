@@ -69,6 +69,9 @@ impl GroupCoordinator {
             return send_txn_commit_response(requester, &[], None, refused, env);
         }
         let accepted = unverified.map_or_else(|| self.accept_txn_commit(&request.group, env), Err);
+        // Kafka throws an exception when it builds a transactional batch without a producer id or epoch.
+        let has_producer = request.producer.0 >= 0 && request.producer.1 >= 0;
+        let accepted = accepted.and(has_producer.then_some(()).ok_or(KafkaError::UnknownServerError));
         let accepted = accepted.map_err(|error| {
             env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, requester.version))
         });
@@ -110,7 +113,7 @@ impl GroupCoordinator {
     ) -> Result<(), KafkaError> {
         self.check_status(&consumer.group)?;
         let is_unknown = !self.groups.contains_key(&consumer.group);
-        if is_unknown && consumer.generation >= 0 && offsets::has_new_errors(&self.era) {
+        if is_unknown && consumer.generation >= 0 && offsets::is_new_coordinator(&self.era) {
             return Err(KafkaError::IllegalGeneration);
         }
         self.get_or_add(&consumer.group, env);

@@ -1,7 +1,7 @@
 //! ListTransactions (API key 66, KIP-664): lists the transactional ids that a broker coordinates. An admin client sends
 //! it to every broker.
 //!
-//! Left out: the filters by state, producer id, duration and pattern.
+//! The request with filters is in [`super::complete_list_transactions`].
 
 use crate::common::TransactionState;
 use crate::era::Release;

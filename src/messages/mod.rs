@@ -51,16 +51,20 @@ pub mod complete_delete_topics;
 pub mod complete_describe_producers;
 pub mod complete_elect_leaders;
 pub mod complete_incremental_alter_configs;
+pub mod complete_list_transactions;
 pub mod complete_metadata;
+pub mod consumer_group_describe;
 pub mod controlled_shutdown;
 pub mod controller_registration;
 pub mod create_partitions;
 pub mod create_topics;
+pub mod delete_groups;
 pub mod delete_records;
 pub mod delete_topics;
 pub mod describe_acls;
 pub mod describe_cluster;
 pub mod describe_configs;
+pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
 pub mod describe_topic_partitions;
@@ -78,11 +82,13 @@ pub mod init_producer_id;
 pub mod join_group;
 pub mod leader_and_isr;
 pub mod leave_group;
+pub mod list_groups;
 pub mod list_offsets;
 pub mod list_partition_reassignments;
 pub mod list_transactions;
 pub mod metadata;
 pub mod offset_commit;
+pub mod offset_delete;
 pub mod offset_fetch;
 pub mod offsets_for_leader_epoch;
 pub mod produce;
@@ -419,6 +425,16 @@ apis! {
     describe_topic_partitions: DescribeTopicPartitions(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse) = 75, Broker;
 
     // APIs that only real clients use: groups.
+    /// Describes the state and the members of a group.
+    describe_groups: DescribeGroups(DescribeGroupsRequest, DescribeGroupsResponse) = 15, Broker;
+    /// Lists the groups that a broker coordinates.
+    list_groups: ListGroups(ListGroupsRequest, ListGroupsResponse) = 16, Broker;
+    /// Deletes a group without members, and its committed offsets.
+    delete_groups: DeleteGroups(DeleteGroupsRequest, DeleteGroupsResponse) = 42, Broker;
+    /// Deletes some of a group's committed offsets.
+    offset_delete: OffsetDelete(OffsetDeleteRequest, OffsetDeleteResponse) = 47, Broker;
+    /// Describes a group that uses the consumer rebalance protocol of KIP-848.
+    consumer_group_describe: ConsumerGroupDescribe(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse) = 69, Broker;
 
     // APIs that only real clients use: settings and operators' tools.
     /// Lists access control rules.
@@ -446,6 +462,8 @@ apis! {
     complete_create_partitions: CompleteCreatePartitions(CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse) of CreatePartitions;
 
     // Groups and transactions.
+    /// ListTransactions with its filters.
+    complete_list_transactions: CompleteListTransactions(CompleteListTransactionsRequest, CompleteListTransactionsResponse) of ListTransactions;
 
     // Settings and operators' tools.
     /// ElectLeaders with a result for each partition.

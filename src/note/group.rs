@@ -55,7 +55,8 @@ notes! {
             /// The committed offset of each partition.
             offsets: Vec<(TopicPartition, Offset)>,
         },
-        /// Committed offsets were removed, because they expired or their topic was deleted.
+        /// Committed offsets were removed, because they expired, their topic was deleted, or an admin client deleted
+        /// them.
         OffsetsForgotten {
             /// The partitions whose offsets were removed.
             partitions: Vec<TopicPartition>,
@@ -85,5 +86,8 @@ notes! {
             /// The time that the coordinator needed to load the partition.
             took: Micros,
         },
+        /// The tombstones of a DeleteGroups or OffsetDelete request could not be appended, so the coordinator restored
+        /// the deleted group and offsets.
+        DeletionReverted,
     }
 }

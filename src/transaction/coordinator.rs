@@ -421,6 +421,36 @@ mod tests {
     }
 
     #[test]
+    fn a_listed_transaction_passes_all_filters() {
+        use crate::error::ErrorCode;
+        use crate::messages::complete_list_transactions::CompleteListTransactionsRequest as Filters;
+        let era = Era::parse("4.1").expect("a release");
+        let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
+        let mut coordinator = TransactionCoordinator::new(&Arc::new(config), &Arc::new(era));
+        for (id, producer_id, state, start) in
+            [("a", 1, TransactionState::Ongoing, 900), ("ab", 2, TransactionState::CompleteAbort, 500)]
+        {
+            let mut metadata = TransactionMetadata::new(producer_id, Micros::ZERO, Timestamp(0));
+            (metadata.now.state, metadata.now.start) = (state, Timestamp(start));
+            coordinator.ids.insert(id.into(), metadata);
+        }
+        let list = |filters: Filters| coordinator.list_filtered(&filters, Timestamp(1000));
+        let ids =
+            |filters| list(filters).transactions.iter().map(|listed| listed.producer_id).collect::<Vec<_>>();
+        let all = Filters::default;
+        assert_eq!(ids(all()), [1, 2]);
+        assert_eq!(ids(Filters { producer_ids: vec![2, 3], ..all() }), [2]);
+        assert_eq!(ids(Filters { longer_than: Some(Micros::from_millis(100)), ..all() }), [2]);
+        assert_eq!(ids(Filters { pattern: Some("a|b".into()), ..all() }), [1]);
+        let by_state = list(Filters { states: vec!["Ongoing".into(), "Open".into()], ..all() });
+        assert_eq!((by_state.transactions.len(), by_state.unknown_states), (1, vec!["Open".into()]));
+        assert_eq!(
+            list(Filters { pattern: Some("a)(b".into()), ..all() }).error,
+            Some(ErrorCode::INVALID_REGULAR_EXPRESSION)
+        );
+    }
+
+    #[test]
     fn the_completion_record_is_retried_until_the_append_succeeds() {
         let era = Era::parse("2.8").expect("a release");
         let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");

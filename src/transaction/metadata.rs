@@ -245,7 +245,8 @@ impl TransactionMetadata {
     fn check(&self, producer: ProducerIdAndEpoch) -> Result<(), KafkaError> {
         if producer.0 != self.now.producer.0 {
             Err(KafkaError::InvalidProducerIdMapping)
-        } else if producer.1 != self.now.producer.1 {
+        } else if producer.1 != self.now.producer.1 || producer.1 == NO_EPOCH {
+            // A transactional id has no epoch until its first InitProducerId succeeds, and no producer until then.
             Err(KafkaError::ProducerFenced)
         } else if matches!(self.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
             Err(KafkaError::ConcurrentTransactions)

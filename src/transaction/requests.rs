@@ -16,11 +16,14 @@ use super::records::TransactionState;
 use crate::coordinator::LoadState;
 use crate::coordinator::Requester;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
+};
+use crate::messages::complete_list_transactions::{
+    CompleteListTransactionsRequest, CompleteListTransactionsResponse,
 };
 use crate::messages::describe_transactions::{DescribeTransactionsResponse, TransactionDescription};
 use crate::messages::end_txn::{BUMPS_EPOCH, EndTxnRequest, EndTxnResponse};
@@ -28,7 +31,9 @@ use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdRes
 use crate::messages::list_transactions::{ListTransactionsResponse, TransactionListing};
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
-use crate::time::Micros;
+use crate::time::{Micros, Timestamp};
+use regex_lite::{Regex, RegexBuilder};
+use std::collections::BTreeSet;
 
 /// The first version of InitProducerId that supports PRODUCER_FENCED.
 const INIT_FENCED_SINCE: i16 = 4;
@@ -259,6 +264,38 @@ impl TransactionCoordinator {
         ListTransactionsResponse { transactions }
     }
 
+    /// Handles ListTransactions with filters.
+    pub(crate) fn list_filtered(
+        &self,
+        request: &CompleteListTransactionsRequest,
+        now: Timestamp,
+    ) -> CompleteListTransactionsResponse {
+        let refused = |error| CompleteListTransactionsResponse { error: Some(error), ..Default::default() };
+        let mut transactions = match self.list().transactions {
+            Ok(all) => all,
+            Err(error) => return refused(error.into()),
+        };
+        let pattern = request.pattern.as_deref().filter(|pattern| !pattern.is_empty());
+        let Ok(pattern) = pattern.map(whole_match).transpose() else {
+            return refused(ErrorCode::INVALID_REGULAR_EXPRESSION);
+        };
+        let states: BTreeSet<&str> = request.states.iter().map(|state| &**state).collect();
+        let producer_ids: BTreeSet<i64> = request.producer_ids.iter().copied().collect();
+        transactions.retain(|listed| {
+            let age = now.0 - self.ids[&listed.transactional_id].now.start.0;
+            (states.is_empty() || states.contains(listed.state.name()))
+                && (producer_ids.is_empty() || producer_ids.contains(&listed.producer_id))
+                && request.longer_than.is_none_or(|duration| age > duration.millis() as i64)
+                && pattern.as_ref().is_none_or(|pattern| pattern.is_match(&listed.transactional_id))
+        });
+        let is_state = |name: &str| {
+            let unwritten = [TransactionState::Dead, TransactionState::PrepareEpochFence];
+            TransactionState::WRITTEN.iter().chain(&unwritten).any(|state| state.name() == name)
+        };
+        let unknown_states = states.into_iter().filter(|name| !is_state(name)).map(Name::from).collect();
+        CompleteListTransactionsResponse { error: None, unknown_states, transactions }
+    }
+
     /// Handles DescribeTransactions for one transactional id.
     pub(crate) fn describe(&self, id: &str) -> DescribeTransactionsResponse {
         let transaction = self.epoch_for(id).and_then(|_| {
@@ -299,6 +336,14 @@ impl TransactionCoordinator {
             Err(error) => send_end_response(requester, Err(error), env),
         }
     }
+}
+
+/// Compiles a regular expression that must match a whole transactional id. The size of the compiled expression is
+/// limited, because the time of a match is proportional to it.
+fn whole_match(pattern: &str) -> Result<Regex, regex_lite::Error> {
+    let compile = |text: &str| RegexBuilder::new(text).size_limit(64 << 10).build();
+    // Compile the pattern alone first, because an invalid pattern such as `a)(b` is valid inside parentheses.
+    compile(pattern).and_then(|_| compile(&format!("^(?:{pattern})$")))
 }
 
 /// Converts PRODUCER_FENCED to INVALID_PRODUCER_EPOCH if the request's `version` is too old for PRODUCER_FENCED.

@@ -44,7 +44,7 @@ pub(super) fn load_time(partition: TopicPartition, bytes: u64, records: u64, too
 
 /// Formats an assignment: its partitions if it uses the consumer protocol, or else its size in bytes.
 fn assignment(bytes: &Bytes) -> String {
-    match protocol::read_assignment(bytes) {
+    match protocol::read_known_assignment(bytes) {
         Ok(assigned) => partitions(&assigned),
         Err(_) if bytes.is_empty() => "nothing".to_owned(),
         Err(_) => format!("{} bytes", bytes.len()),
@@ -286,6 +286,10 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
             let offsets_partition_load_time = load_time(*partition, *bytes, *records, *took);
             (Zoom::Story, format!("group {group}: {offsets_partition_load_time}"))
         }
+        GroupNote::DeletionReverted => (
+            Zoom::Story,
+            format!("group {group}: the deletion is reverted: its tombstones were not appended"),
+        ),
         GroupNote::Unloaded => {
             (Zoom::Story, format!("group {group}: unloaded because another broker is now its coordinator"))
         }

@@ -8,7 +8,7 @@ use super::layout::few;
 use crate::world::facts::Wait;
 use crate::world::nodes::{Nodes, Status};
 use kafka::consumer::member::Member;
-use kafka::consumer::protocol::read_assignment;
+use kafka::consumer::protocol::read_known_assignment;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,8 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     for (name, members) in groups {
         let settled = || members.iter().filter(|(_, member)| member.membership.is_settled());
         let Some(group) = settled().find_map(|(_, member)| stable_group(member, nodes)) else { continue };
-        let assignments = group.members.iter().filter_map(|member| read_assignment(&member.assignment).ok());
+        let assignments =
+            group.members.iter().filter_map(|member| read_known_assignment(&member.assignment).ok());
         let assigned: BTreeSet<TopicPartition> = assignments.flatten().collect();
         let has_restarted = settled()
             .any(|(node, member)| member.membership.instance().is_some() && nodes.slot(*node).life > 1);

@@ -27,7 +27,9 @@ fn every_api_has_the_versions_of_its_release() {
             let era = Era::parse(version).expect("a release");
             // In the table of API versions, `none` marks an API of ZooKeeper mode. Kafka 4.0 supports no version of
             // such an API, but still reserves its API key.
-            let offered = at(cell, version).filter(|versions| *versions != "none").map(|versions| {
+            // A broker also does not advertise an API whose versions are all unstable.
+            let is_offered = |versions: &&str| *versions != "none" && !versions.ends_with("(all unstable)");
+            let offered = at(cell, version).filter(is_offered).map(|versions| {
                 // An entry such as `0-9 (stable 0-8)` in the table of API versions means that version 9 is unstable. A
                 // broker advertises only the stable versions, 0-8.
                 let offered = versions.split_once("(stable ").map_or(versions, |(_, stable)| stable);

@@ -169,6 +169,8 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("unknown member", Leader, join(|it| it.member = "member".into()), UnknownMemberId),
             ("no protocol", Leader, join(|it| it.protocols.clear()), InconsistentGroupProtocol),
             ("member id too long", Leader, join(|it| it.client = "c".repeat(32_760).into()), UnknownServerError),
+            ("protocol type too long", Leader, join(|it| it.protocol_type = "p".repeat(40_000).into()), UnknownServerError),
+            ("protocol name too long", Leader, join(|it| it.protocols[0].0 = "p".repeat(40_000).into()), UnknownServerError),
             ("no member id", Leader, join(|_| ()), MemberIdRequired),
         ],
         ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::SyncGroup => vec![
@@ -176,6 +178,25 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("not the coordinator", Follower, of_member(api, "g"), NotCoordinator),
             ("unknown member", Leader, of_member(api, "g"), UnknownMemberId),
         ],
+        ApiKey::DescribeGroups => {
+            vec![("not the coordinator", Follower, describe_groups::DescribeGroupsRequest::new("g".into()).into(), NotCoordinator)]
+        }
+        ApiKey::ConsumerGroupDescribe => {
+            let error = if facts.era.has_zookeeper() { UnsupportedVersion } else { NotCoordinator };
+            vec![("not the coordinator", Follower, consumer_group_describe::ConsumerGroupDescribeRequest::new("g".into()).into(), error)]
+        }
+        // A broker rejects ListGroups only while its coordinator is loading, which `group::tests` covers.
+        ApiKey::ListGroups => Vec::new(),
+        ApiKey::DeleteGroups => {
+            vec![("not the coordinator", Follower, delete_groups::DeleteGroupsRequest::new("g".into()).into(), NotCoordinator)]
+        }
+        ApiKey::OffsetDelete => {
+            let request = |group: &str| offset_delete::OffsetDeleteRequest::new(group.into(), vec![t]).into();
+            vec![
+                ("empty group id", Leader, request(""), InvalidGroupId),
+                ("not the coordinator", Follower, request("g"), NotCoordinator),
+            ]
+        }
         ApiKey::CreateTopics => vec![
             ("not the controller", Voter, create("n", counted(1, 1), &[]), NotController),
             ("metadata log", Quorum, create("__cluster_metadata", counted(1, 1), &[]), InvalidRequest),
@@ -413,7 +434,7 @@ fn run<N: Node>(
         let cases = cases(*api, facts);
         assert!(
             !cases.is_empty()
-                || matches!(api, ApiKey::DescribeAcls | ApiKey::DescribeLogDirs)
+                || matches!(api, ApiKey::DescribeAcls | ApiKey::DescribeLogDirs | ApiKey::ListGroups)
                 || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions | ApiKey::DescribeCluster),
             "{api:?} has no case"
         );

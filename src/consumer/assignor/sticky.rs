@@ -323,9 +323,11 @@ fn read_partitions(bytes: &mut Bytes) -> Option<Vec<TopicPartition>> {
     for _ in 0..bytes.try_get_i32().ok()? {
         let length = usize::try_from(bytes.try_get_i16().ok()?).ok()?;
         let name = (bytes.len() >= length).then(|| bytes.split_to(length))?;
-        let topic = Topic::new(std::str::from_utf8(&name).ok()?);
+        // The user data may come from a real client, so a name that is not interned is left out.
+        let topic = Topic::existing(std::str::from_utf8(&name).ok()?);
         for _ in 0..bytes.try_get_i32().ok()? {
-            partitions.push(TopicPartition { topic, partition: bytes.try_get_i32().ok()? });
+            let partition = bytes.try_get_i32().ok()?;
+            partitions.extend(topic.map(|topic| TopicPartition { topic, partition }));
         }
     }
     Some(partitions)

@@ -23,7 +23,7 @@ impl Membership {
     pub fn watch_group(&mut self, members: &[JoinedMember]) {
         let read = members
             .iter()
-            .filter_map(|member| protocol::read_subscription(&member.subscription, &self.era).ok());
+            .filter_map(|member| protocol::read_known_subscription(&member.subscription, &self.era).ok());
         self.group_topics = Some(read.flat_map(|subscription| subscription.topics).collect());
     }
 
@@ -58,7 +58,7 @@ impl Membership {
         let assignor = assignor.ok_or("Coordinator selected invalid assignment protocol")?;
         let mut subscriptions = Vec::with_capacity(members.len());
         for member in members {
-            let read = protocol::read_subscription(&member.subscription, &self.era);
+            let read = protocol::read_known_subscription(&member.subscription, &self.era);
             let read = read.map_err(|_| "SchemaException".to_owned())?;
             subscriptions
                 .push((member.member.clone(), Subscription { instance: member.instance.clone(), ..read }));
@@ -91,7 +91,7 @@ impl Membership {
         }
         let assigned = match assignment.is_empty() {
             true => Vec::new(),
-            false => match protocol::read_assignment(assignment) {
+            false => match protocol::read_known_assignment(assignment) {
                 Ok(assigned) => assigned,
                 Err(_) => return self.events.push(RebalanceEvent::Threw("SchemaException".to_owned())),
             },

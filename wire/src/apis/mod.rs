@@ -2,24 +2,36 @@
 
 pub(crate) mod api_versions;
 mod configs;
+#[cfg(test)]
+mod coordinator_tests;
 mod fetch;
+mod find_coordinator;
+mod group_admin;
+mod group_membership;
 mod list_offsets;
 mod metadata;
+mod offset_commit;
+mod offset_fetch;
 mod offset_for_leader_epoch;
 mod operators;
 mod partitions;
 mod produce;
 #[cfg(test)]
 mod records_tests;
+mod requested_topics;
 mod topics;
+mod transactions;
 
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
 use kafka::era::Release;
+use kafka::error::KafkaError;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::{ApiKey, Request, Response};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 /// All APIs that are offered to clients.
 const APIS: &[Api] = &[
@@ -37,7 +49,25 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::DeleteTopics, topics::delete_topics),
     Api::new(ApiKey::CreatePartitions, topics::create_partitions),
     // Groups and transactions.
-
+    Api::new(ApiKey::FindCoordinator, find_coordinator::translate),
+    Api::new(ApiKey::JoinGroup, group_membership::join),
+    Api::new(ApiKey::SyncGroup, group_membership::sync),
+    Api::new(ApiKey::Heartbeat, group_membership::heartbeat),
+    Api::new(ApiKey::LeaveGroup, group_membership::leave),
+    Api::new(ApiKey::OffsetCommit, offset_commit::commit).translated_from(1),
+    Api::new(ApiKey::OffsetFetch, offset_fetch::translate).translated_from(1),
+    Api::new(ApiKey::OffsetDelete, offset_commit::delete),
+    Api::new(ApiKey::DescribeGroups, group_admin::describe),
+    Api::new(ApiKey::ConsumerGroupDescribe, group_admin::describe_consumer_groups),
+    Api::new(ApiKey::ListGroups, group_admin::list),
+    Api::new(ApiKey::DeleteGroups, group_admin::delete),
+    Api::new(ApiKey::InitProducerId, transactions::init_producer_id),
+    Api::new(ApiKey::AddPartitionsToTxn, transactions::add_partitions),
+    Api::new(ApiKey::AddOffsetsToTxn, transactions::add_offsets),
+    Api::new(ApiKey::TxnOffsetCommit, offset_commit::commit_in_transaction),
+    Api::new(ApiKey::EndTxn, transactions::end),
+    Api::new(ApiKey::DescribeTransactions, transactions::describe),
+    Api::new(ApiKey::ListTransactions, transactions::list),
     // Settings and operators' tools.
     Api::new(ApiKey::DescribeConfigs, configs::describe),
     Api::new(ApiKey::AlterConfigs, configs::alter),
@@ -51,12 +81,18 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::DescribeAcls, operators::describe_acls),
 ];
 
+/// The error for a request that would add to a coordinator's state while the process is at its memory limit. Kafka
+/// returns it when a coordinator cannot append to its log, and clients retry.
+const COORDINATOR_IS_FULL: KafkaError = KafkaError::CoordinatorNotAvailable;
+
 /// An API that is offered to clients.
 pub(crate) struct Api {
     pub key: ApiKey,
     pub translate: Translate,
     /// The oldest version that is offered, if it differs from the oldest that the release supports.
     oldest: Option<i16>,
+    /// The oldest version that can be translated. Older ones are not offered, even if the release supports them.
+    oldest_translated: i16,
 }
 
 /// Translates the fields of a request.
@@ -73,12 +109,17 @@ pub(crate) struct Translation {
 
 impl Api {
     const fn new(key: ApiKey, translate: Translate) -> Api {
-        Api { key, translate, oldest: None }
+        Api { key, translate, oldest: None, oldest_translated: 0 }
     }
 
     /// Offers the API from this version on, in every release.
     const fn offered_from(self, oldest: i16) -> Api {
         Api { oldest: Some(oldest), ..self }
+    }
+
+    /// Leaves out the versions before this one.
+    const fn translated_from(self, oldest_translated: i16) -> Api {
+        Api { oldest_translated, ..self }
     }
 }
 
@@ -86,8 +127,16 @@ impl Api {
 pub(crate) fn offered(release: Release) -> impl Iterator<Item = (&'static Api, RangeInclusive<i16>)> {
     APIS.iter().filter_map(move |api| {
         let oldest = api.oldest.unwrap_or_else(|| api.key.oldest_version(release));
-        Some((api, oldest..=api.key.newest_version(release)?))
+        Some((api, oldest.max(api.oldest_translated)..=api.key.newest_version(release)?))
     })
+}
+
+/// Returns the first occurrence of each name. A request that repeats a name gets one result for it, so that a short
+/// request cannot cause a huge response.
+fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
+    let mut seen = BTreeSet::new();
+    names.retain(|name| seen.insert(name.clone()));
+    names
 }
 
 impl Translation {

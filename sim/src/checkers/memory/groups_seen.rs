@@ -107,9 +107,9 @@ impl GroupSeen {
             && self.assignment_version.replace(assignment_version) != Some(assignment_version)
         {
             let mut owners = BTreeMap::<_, Vec<_>>::new();
-            for member in &group.members {
+            for member in group.members.iter().filter(|_| group.is_of_consumers()) {
                 let owner = Owner::of(member.instance.as_ref(), &member.client);
-                for partition in protocol::read_assignment(&member.assignment).unwrap_or_default() {
+                for partition in protocol::read_known_assignment(&member.assignment).unwrap_or_default() {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }

@@ -1,0 +1,59 @@
+//! ListTransactions with its filters, as real clients send it. A transactional id is listed if it passes all filters.
+//!
+//! Version 1 (KIP-994) adds the filter by duration, and version 2 (KIP-1152) the filter by pattern.
+
+use super::list_transactions::TransactionListing;
+use crate::error::ErrorCode;
+use crate::time::Micros;
+use std::sync::Arc;
+
+/// A ListTransactions request with filters.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct CompleteListTransactionsRequest {
+    /// The names of the transaction states to list. An empty list means all states.
+    pub states: Vec<Arc<str>>,
+    /// The producer ids to list. An empty list means all producer ids.
+    pub producer_ids: Vec<i64>,
+    /// Lists only the transactions that started more than this long ago (from version 1 on).
+    pub longer_than: Option<Micros>,
+    /// A regular expression that the whole transactional id must match (from version 2 on).
+    pub pattern: Option<Arc<str>>,
+}
+
+/// The response to a ListTransactions request with filters.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct CompleteListTransactionsResponse {
+    /// The error, if the coordinator is still loading, or if the pattern is not a valid regular expression.
+    pub error: Option<ErrorCode>,
+    /// The names in the state filter that are not the name of a transaction state.
+    pub unknown_states: Vec<Arc<str>>,
+    /// The transactional ids that pass the filters.
+    pub transactions: Vec<TransactionListing>,
+}
+
+impl CompleteListTransactionsRequest {
+    /// Drops the fields that this version of the API does not have.
+    pub(super) fn for_version(mut self, version: i16) -> CompleteListTransactionsRequest {
+        if version < 1 {
+            self.longer_than = None;
+        }
+        if version < 2 {
+            self.pattern = None;
+        }
+        self
+    }
+
+    /// Returns the approximate size of the message on the wire, in bytes.
+    pub fn wire_size(&self) -> u64 {
+        24 + 16 * self.states.len() as u64 + 8 * self.producer_ids.len() as u64
+    }
+}
+
+impl CompleteListTransactionsResponse {
+    /// Returns the approximate size of the message on the wire, in bytes.
+    pub fn wire_size(&self) -> u64 {
+        16 + 16 * self.unknown_states.len() as u64 + 40 * self.transactions.len() as u64
+    }
+}

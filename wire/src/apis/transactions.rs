@@ -1,0 +1,194 @@
+//! The APIs of the transaction coordinator: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn,
+//! DescribeTransactions and ListTransactions. The coordinator itself chooses the error codes for old versions.
+
+use super::requested_topics::{Errors, RequestedTopic, by_topic, errors_of, partitions_of};
+use super::{COORDINATOR_IS_FULL, Translation, distinct};
+use crate::Refusal;
+use crate::context::Context;
+use crate::value::Struct;
+use kafka::coordinator::is_internal;
+use kafka::error::{ErrorCode, KafkaError};
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::ProducerIdAndEpoch;
+use kafka::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
+use kafka::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
+};
+use kafka::messages::complete_list_transactions::{
+    CompleteListTransactionsRequest, CompleteListTransactionsResponse,
+};
+use kafka::messages::describe_transactions::{DescribeTransactionsRequest, DescribeTransactionsResponse};
+use kafka::messages::end_txn::{EndTxnRequest, EndTxnResponse};
+use kafka::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use kafka::time::Micros;
+
+/// The producer id and epoch that mean "no producer".
+const NO_PRODUCER: ProducerIdAndEpoch = (-1, -1);
+
+/// Reads the fields `ProducerId` and `ProducerEpoch`.
+pub(super) fn producer_of(fields: &Struct) -> ProducerIdAndEpoch {
+    (fields.i64("ProducerId"), fields.i16("ProducerEpoch"))
+}
+
+/// Builds the response to InitProducerId or EndTxn.
+fn producer_response(result: Result<ProducerIdAndEpoch, KafkaError>) -> Struct {
+    let (id, epoch) = result.unwrap_or(NO_PRODUCER);
+    fields! { ErrorCode: result.err(), ProducerId: id, ProducerEpoch: epoch }
+}
+
+pub(super) fn init_producer_id(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let refused = |error| Ok(Translation::immediate(producer_response(Err(error))));
+    let producer = match producer_of(request) {
+        NO_PRODUCER => None,
+        (-1, _) | (_, -1) => return refused(KafkaError::InvalidRequest),
+        producer => Some(producer),
+    };
+    let transactional_id = request.nullable_str("TransactionalId");
+    if transactional_id.is_some() && context.is_memory_full() {
+        return refused(COORDINATOR_IS_FULL);
+    }
+    // A negative timeout becomes zero, which the coordinator also rejects. Without a transactional id it is ignored.
+    let timeout = Micros::from_millis(request.i32("TransactionTimeoutMs").into());
+    let init = InitProducerIdRequest { transactional_id, timeout, producer };
+    Ok(Translation::one(init, |response: InitProducerIdResponse, _| producer_response(response.producer)))
+}
+
+/// Translates AddPartitionsToTxn. Producers send one transaction, in versions up to 3. Later versions are meant for
+/// brokers, and have a list of transactions. Without an authorizer, Kafka accepts those from any client.
+pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let is_of_producer = context.version <= LAST_OF_PRODUCERS;
+    let of_producer = [fields! {
+        TransactionalId: request.str("V3AndBelowTransactionalId"),
+        ProducerId: request.i64("V3AndBelowProducerId"),
+        ProducerEpoch: request.i16("V3AndBelowProducerEpoch"),
+        VerifyOnly: false,
+        Topics: request.structs("V3AndBelowTopics").to_vec(),
+    }];
+    let entries = if is_of_producer { &of_producer[..] } else { request.structs("Transactions") };
+    let (mut requests, mut transactions) = (Vec::new(), Vec::new());
+    for entry in entries {
+        let numbers = |topic: &Struct| topic.i32s("Partitions");
+        let mut topics = RequestedTopic::read_all(entry.structs("Topics"), false, numbers, context);
+        for topic in &mut topics {
+            // Only a broker may add an internal topic, and it adds only the offsets topic.
+            if is_internal(&topic.name) && (is_of_producer || *topic.name != *OFFSETS_TOPIC) {
+                topic.topic = Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+            }
+        }
+        // The coordinator adds either all partitions or none, so one refused partition fails the others.
+        let refusal = match topics.iter().any(|topic| topic.topic.is_err() && !topic.partitions.is_empty()) {
+            true => Some(KafkaError::OperationNotAttempted),
+            false => context.is_memory_full().then_some(COORDINATOR_IS_FULL),
+        };
+        let transactional_id = entry.str("TransactionalId");
+        if refusal.is_none() {
+            let add = AddPartitionsToTxnRequest {
+                transactional_id: transactional_id.clone(),
+                producer: producer_of(entry),
+                verify_only: entry.bool("VerifyOnly"),
+                partitions: partitions_of(&topics),
+            };
+            requests.push(add.into());
+        }
+        transactions.push((transactional_id, topics, refusal));
+    }
+    Ok(Translation::many(requests, move |responses: Vec<AddPartitionsToTxnResponse>, _| {
+        let mut responses = responses.into_iter();
+        let mut results = transactions.into_iter().map(|(id, topics, refusal)| {
+            let partitions = match refusal {
+                Some(_) => partitions_of(&topics).into_iter().map(|partition| (partition, refusal)).collect(),
+                None => responses.next().expect("each request has a response").partitions,
+            };
+            (id, added(&topics, &errors_of(partitions)))
+        });
+        if is_of_producer {
+            return fields! { ResultsByTopicV3AndBelow: results.next().map(|(_, topics)| topics) };
+        }
+        let results = results.map(|(id, topics)| fields! { TransactionalId: id, TopicResults: topics });
+        fields! { ResultsByTransaction: results.collect::<Vec<_>>() }
+    }))
+}
+
+/// Builds the results of one transaction in an AddPartitionsToTxn response.
+fn added(topics: &[RequestedTopic], errors: &Errors) -> Vec<Struct> {
+    let topic = |topic: &RequestedTopic| {
+        let results = topic
+            .errors(errors)
+            .map(|(number, error)| fields! { PartitionIndex: number, PartitionErrorCode: error });
+        fields! { Name: topic.name.clone(), ResultsByPartition: results.collect::<Vec<_>>() }
+    };
+    topics.iter().map(topic).collect()
+}
+
+pub(super) fn add_offsets(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    if context.is_memory_full() {
+        return Ok(Translation::immediate(fields! { ErrorCode: COORDINATOR_IS_FULL }));
+    }
+    let add = AddOffsetsToTxnRequest {
+        transactional_id: request.str("TransactionalId"),
+        producer: producer_of(request),
+        group: request.str("GroupId"),
+    };
+    Ok(Translation::one(add, |response: AddOffsetsToTxnResponse, _| fields! { ErrorCode: response.error }))
+}
+
+pub(super) fn end(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let end = EndTxnRequest {
+        transactional_id: request.str("TransactionalId"),
+        producer: producer_of(request),
+        committed: request.bool("Committed"),
+    };
+    Ok(Translation::one(end, |response: EndTxnResponse, _| {
+        producer_response(response.result.map(|next| next.unwrap_or(NO_PRODUCER)))
+    }))
+}
+
+pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let ids = distinct(request.strs("TransactionalIds"));
+    let requests = ids.iter().map(|id| DescribeTransactionsRequest { transactional_id: id.clone() }.into());
+    Ok(Translation::many(requests.collect(), |responses: Vec<DescribeTransactionsResponse>, _| {
+        let states = ids.into_iter().zip(responses).map(|(id, response)| {
+            let transaction = match response.transaction {
+                Ok(transaction) => transaction,
+                Err(error) => return fields! { ErrorCode: error, TransactionalId: id },
+            };
+            let topics =
+                by_topic(transaction.partitions.iter().map(|partition| (*partition, partition.partition)));
+            let topics =
+                topics.into_iter().map(|(topic, numbers)| fields! { Topic: topic, Partitions: numbers });
+            fields! {
+                TransactionalId: id,
+                TransactionState: transaction.state.name(),
+                TransactionTimeoutMs: transaction.timeout.millis() as i32,
+                TransactionStartTimeMs: transaction.start.0,
+                ProducerId: transaction.producer.0,
+                ProducerEpoch: transaction.producer.1,
+                Topics: topics.collect::<Vec<_>>(),
+            }
+        });
+        fields! { TransactionStates: states.collect::<Vec<_>>() }
+    }))
+}
+
+pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let mut list = CompleteListTransactionsRequest::default();
+    list.states = request.strs("StateFilters");
+    list.producer_ids = request.i64s("ProducerIdFilters");
+    list.longer_than =
+        Some(request.i64("DurationFilter")).filter(|millis| *millis >= 0).map(Micros::from_millis);
+    list.pattern = request.nullable_str("TransactionalIdPattern");
+    Ok(Translation::one(list, |response: CompleteListTransactionsResponse, _| {
+        let states = response.transactions.into_iter().map(|listed| {
+            fields! {
+                TransactionalId: listed.transactional_id,
+                ProducerId: listed.producer_id,
+                TransactionState: listed.state.name(),
+            }
+        });
+        fields! {
+            ErrorCode: response.error,
+            UnknownStateFilters: response.unknown_states,
+            TransactionStates: states.collect::<Vec<_>>(),
+        }
+    }))
+}
