@@ -80,16 +80,6 @@ impl Context<'_> {
         self.cluster.topics_by_id.get(&id).copied().ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
     }
 
-    /// Returns the topic that has this id, unless a response has contained a newer id for it. This is for requests that
-    /// reach the broker with topic names only.
-    ///
-    /// # Errors
-    /// UNKNOWN_TOPIC_ID if no response has contained the id, or if the topic has been created again with another id.
-    pub fn topic_by_latest_id(&self, id: TopicId) -> Result<Topic, ErrorCode> {
-        let topic = self.topic_by_id(id)?;
-        if self.ids_of(topic).last() == Some(&id) { Ok(topic) } else { Err(ErrorCode::UNKNOWN_TOPIC_ID) }
-    }
-
     /// Remembers a topic id that a response contains.
     pub fn learn_topic_id(&mut self, topic: Topic, id: TopicId) {
         if self.cluster.topics_by_id.insert(id, topic).is_none() {

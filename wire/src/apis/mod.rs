@@ -18,7 +18,6 @@ mod partitions;
 mod produce;
 #[cfg(test)]
 mod records_tests;
-mod requested_topics;
 mod topics;
 mod transactions;
 

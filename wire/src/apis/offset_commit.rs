@@ -5,94 +5,82 @@
 //! - Version 0 of OffsetCommit, which stores offsets in ZooKeeper, and is not offered.
 //! - The commit timestamp that a client can set in version 1 of OffsetCommit. The broker's time is used.
 
-use super::requested_topics::{Errors, RequestedTopic, errors_of, partitions_of};
+use super::partitions::{Layout, Requested, accepted, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
-use kafka::error::{ErrorCode, KafkaError};
-use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
+use kafka::error::KafkaError;
+use kafka::ids::Offset;
 use kafka::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse};
 use kafka::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteResponse};
 use kafka::messages::txn_offset_commit::{
     ConsumerGroupMetadata, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use kafka::time::Micros;
-use std::collections::BTreeMap;
 
-/// The first version of OffsetCommit that has topic ids instead of names.
-const COMMIT_HAS_IDS: i16 = 10;
-/// The first version of TxnOffsetCommit that has topic ids instead of names.
-const TXN_COMMIT_HAS_IDS: i16 = 6;
+const DELETE: Layout = Layout {
+    topics: "Topics",
+    name: "Name",
+    partitions: "Partitions",
+    number: "PartitionIndex",
+    has_ids: None,
+};
+const COMMIT: Layout = Layout { has_ids: Some(10), ..DELETE };
+const TXN_COMMIT: Layout = Layout { has_ids: Some(6), ..DELETE };
+
 /// The first version of TxnOffsetCommit that supports TRANSACTION_ABORTABLE (KIP-890).
 const KNOWS_ABORTABLE: i16 = 4;
 /// The most bytes in the record keys of one commit. Each key repeats the group id, so the records can be far larger
 /// than the request. A batch of this size is also far above the default of `message.max.bytes`.
 const MOST_KEY_BYTES: usize = 32 << 20;
 
-/// The offsets in an OffsetCommit or TxnOffsetCommit request.
-struct Commit {
-    topics: Vec<RequestedTopic>,
-    offsets: Vec<OffsetCommitPartition>,
-}
-
-impl Commit {
-    /// Reads the offsets of a request. If it has several for one partition, the last one is committed.
-    fn read(request: &Struct, has_ids: bool, context: &mut Context<'_>) -> Commit {
-        let entries = request.structs("Topics");
-        let topics = RequestedTopic::read_all(entries, has_ids, partition_indexes, context);
-        let mut offsets = BTreeMap::new();
-        for (entry, requested) in entries.iter().zip(&topics) {
-            let Ok(topic) = requested.topic else { continue };
-            for fields in entry.structs("Partitions") {
-                let partition = TopicPartition { topic, partition: fields.i32("PartitionIndex") };
-                let leader_epoch = LeaderEpoch(fields.i32("CommittedLeaderEpoch"));
-                let offset = OffsetCommitPartition {
-                    partition,
-                    offset: Offset(fields.i64("CommittedOffset")),
-                    leader_epoch: (leader_epoch != LeaderEpoch::NONE).then_some(leader_epoch),
-                    metadata: fields.str("CommittedMetadata"),
-                };
-                offsets.insert(partition, offset);
-            }
+/// Reads the partitions of an OffsetCommit or TxnOffsetCommit request, and the offsets to send to the broker. If the
+/// request has several offsets for one partition, the last one is committed.
+fn read_offsets(
+    layout: &Layout,
+    request: &Struct,
+    context: &mut Context<'_>,
+) -> Result<(Vec<Requested>, Vec<OffsetCommitPartition>), Refusal> {
+    let mut all = layout.read(request, context)?;
+    all.iter_mut().for_each(|(one, _)| one.refuse_replaced_id(context));
+    keep_last(&mut all);
+    let is_too_large = all.len() * request.str("GroupId").len() > MOST_KEY_BYTES;
+    let refusal = match context.is_memory_full() {
+        true => Some(COORDINATOR_IS_FULL),
+        false => is_too_large.then_some(KafkaError::InvalidCommitOffsetSize),
+    };
+    let mut offsets = Vec::new();
+    for (one, fields) in &mut all {
+        match (one.partition, refusal) {
+            (Err(_), _) => {}
+            (Ok(_), Some(error)) => one.partition = Err(error.into()),
+            (Ok(partition), None) => offsets.push(OffsetCommitPartition {
+                partition,
+                offset: Offset(fields.i64("CommittedOffset")),
+                leader_epoch: leader_epoch(fields, "CommittedLeaderEpoch"),
+                metadata: fields.str("CommittedMetadata"),
+            }),
         }
-        Commit { topics, offsets: offsets.into_values().collect() }
     }
-
-    /// Returns the error response for a commit whose records would need too much memory.
-    fn refusal(&self, group: &str, context: &Context<'_>) -> Option<Translation> {
-        let error = if context.is_memory_full() {
-            COORDINATOR_IS_FULL
-        } else if self.offsets.len().saturating_mul(group.len()) > MOST_KEY_BYTES {
-            KafkaError::InvalidCommitOffsetSize
-        } else {
-            return None;
-        };
-        let errors = self.offsets.iter().map(|offset| (offset.partition, error.into())).collect();
-        Some(Translation::immediate(committed(&self.topics, &errors)))
-    }
+    Ok((all.into_iter().map(|(one, _)| one).collect(), offsets))
 }
 
 pub(super) fn commit(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let group = request.str("GroupId");
-    let commit = Commit::read(request, context.version >= COMMIT_HAS_IDS, context);
-    if let Some(refusal) = commit.refusal(&group, context) {
-        return Ok(refusal);
-    }
-    let Commit { topics, offsets } = commit;
+    let (requested, offsets) = read_offsets(&COMMIT, request, context)?;
     // A retention time of -1 selects the broker's. With any other negative one, as with zero, the offsets have expired.
     let retention = Some(request.i64("RetentionTimeMs")).filter(|millis| *millis != -1);
     let commit = OffsetCommitRequest {
-        group,
+        group: request.str("GroupId"),
         generation: request.i32("GenerationIdOrMemberEpoch"),
         member: request.str("MemberId"),
         instance: request.nullable_str("GroupInstanceId"),
         retention: retention.map(Micros::from_millis),
         partitions: offsets,
     };
-    Ok(Translation::one(commit, move |response: OffsetCommitResponse, _| {
-        committed(&topics, &errors_of(response.partitions))
+    Ok(Translation::one(commit, |response: OffsetCommitResponse, context| {
+        COMMIT.write_errors("ErrorCode", requested, response.partitions, context)
     }))
 }
 
@@ -106,11 +94,7 @@ pub(super) fn commit_in_transaction(
         member: request.str("MemberId"),
         instance: request.nullable_str("GroupInstanceId"),
     };
-    let commit = Commit::read(request, context.version >= TXN_COMMIT_HAS_IDS, context);
-    if let Some(refusal) = commit.refusal(&group.group, context) {
-        return Ok(refusal);
-    }
-    let Commit { topics, offsets } = commit;
+    let (requested, offsets) = read_offsets(&TXN_COMMIT, request, context)?;
     let commit = TxnOffsetCommitRequest {
         transactional_id: request.str("TransactionalId"),
         producer: producer_of(request),
@@ -123,36 +107,15 @@ pub(super) fn commit_in_transaction(
                 *error = Some(KafkaError::InvalidTxnState);
             }
         }
-        committed(&topics, &errors_of(response.partitions))
+        TXN_COMMIT.write_errors("ErrorCode", requested, response.partitions, context)
     }))
 }
 
 pub(super) fn delete(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let topics = RequestedTopic::read_all(request.structs("Topics"), false, partition_indexes, context);
-    let delete = OffsetDeleteRequest::new(request.str("GroupId"), partitions_of(&topics));
-    Ok(Translation::one(delete, move |response: OffsetDeleteResponse, _| {
-        if response.error.is_some() {
-            return fields! { ErrorCode: response.error };
-        }
-        let errors = errors_of(response.partitions);
-        let topics = topics.iter().map(|topic| results(topic, &errors));
-        fields! { Topics: topics.collect::<Vec<_>>() }
+    let requested: Vec<Requested> = DELETE.read(request, context)?.into_iter().map(|(one, _)| one).collect();
+    let delete = OffsetDeleteRequest::new(request.str("GroupId"), accepted(&requested));
+    Ok(Translation::one(delete, |response: OffsetDeleteResponse, context| match response.error {
+        Some(error) => fields! { ErrorCode: error },
+        None => DELETE.write_errors("ErrorCode", requested, response.partitions, context),
     }))
-}
-
-fn partition_indexes(topic: &Struct) -> Vec<i32> {
-    topic.structs("Partitions").iter().map(|partition| partition.i32("PartitionIndex")).collect()
-}
-
-/// Builds the response to OffsetCommit or TxnOffsetCommit.
-fn committed(topics: &[RequestedTopic], errors: &Errors) -> Struct {
-    let topics = topics.iter().map(|topic| results(topic, errors).and(fields! { TopicId: topic.id }));
-    fields! { Topics: topics.collect::<Vec<_>>() }
-}
-
-/// Builds a topic's entry in a response: its name, and the error code of each partition.
-fn results(topic: &RequestedTopic, errors: &Errors) -> Struct {
-    let result =
-        |(number, error): (i32, Option<ErrorCode>)| fields! { PartitionIndex: number, ErrorCode: error };
-    fields! { Name: topic.name.clone(), Partitions: topic.errors(errors).map(result).collect::<Vec<_>>() }
 }

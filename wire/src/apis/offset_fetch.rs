@@ -7,12 +7,12 @@
 //! are ignored, as Kafka does for classic groups.
 
 use super::Translation;
-use super::requested_topics::{RequestedTopic, by_topic, partitions_of};
+use super::partitions::{Layout, Requested, TopicKey, accepted};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
 use kafka::error::ErrorCode;
-use kafka::ids::{Offset, Topic, TopicId, TopicPartition};
+use kafka::ids::{Offset, Topic, TopicId};
 use kafka::messages::metadata::MetadataRequest;
 use kafka::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
 use kafka::messages::{Request, Response};
@@ -26,11 +26,20 @@ const HAS_GROUP_LIST: i16 = 8;
 /// The first version that has topic ids instead of names.
 const HAS_IDS: i16 = 10;
 
+const RESPONSE: Layout = Layout {
+    topics: "Topics",
+    name: "Name",
+    partitions: "Partitions",
+    number: "PartitionIndex",
+    has_ids: Some(HAS_IDS),
+};
+const REQUEST: Layout = Layout { partitions: "PartitionIndexes", ..RESPONSE };
+
 /// A group in a request.
 struct RequestedGroup {
     group: Arc<str>,
-    /// The requested topics. `None` means all topics for which the group has offsets.
-    topics: Option<Vec<RequestedTopic>>,
+    /// The requested partitions. `None` means all partitions for which the group has offsets.
+    partitions: Option<Vec<Requested>>,
 }
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
@@ -41,26 +50,26 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         std::slice::from_ref(request)
     };
     let mut seen = BTreeSet::new();
-    let read = |entry: &Struct| {
-        let indexes = |topic: &Struct| topic.i32s("PartitionIndexes");
-        let topics = RequestedTopic::read_all(entry.structs("Topics"), has_ids, indexes, context);
-        RequestedGroup { group: entry.str("GroupId"), topics: (!entry.is_null("Topics")).then_some(topics) }
-    };
-    let groups: Vec<RequestedGroup> =
-        entries.iter().filter(|entry| seen.insert(entry.str("GroupId"))).map(read).collect();
+    let mut groups = Vec::new();
+    for entry in entries.iter().filter(|entry| seen.insert(entry.str("GroupId"))) {
+        let mut partitions = REQUEST.read_numbers(entry, context)?;
+        partitions.iter_mut().for_each(|one| one.refuse_replaced_id(context));
+        let partitions = (!entry.is_null("Topics")).then_some(partitions);
+        groups.push(RequestedGroup { group: entry.str("GroupId"), partitions });
+    }
     let fetch = |requested: &RequestedGroup| OffsetFetchRequest {
         group: requested.group.clone(),
-        partitions: requested.topics.as_deref().map(partitions_of),
+        partitions: requested.partitions.as_deref().map(accepted),
         require_stable: request.bool("RequireStable"),
     };
     let mut requests: Vec<Request> = groups.iter().map(|requested| fetch(requested).into()).collect();
-    if has_ids && groups.iter().any(|requested| requested.topics.is_none()) {
+    if has_ids && groups.iter().any(|requested| requested.partitions.is_none()) {
         requests.push(MetadataRequest { topics: None }.into());
     }
-    Ok(Translation::many(requests, move |responses, context| respond(&groups, responses, context)))
+    Ok(Translation::many(requests, move |responses, context| respond(groups, responses, context)))
 }
 
-fn respond(groups: &[RequestedGroup], responses: Vec<Response>, context: &mut Context<'_>) -> Struct {
+fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut Context<'_>) -> Struct {
     let (mut fetched, mut ids) = (Vec::new(), BTreeMap::new());
     for response in responses {
         match response {
@@ -73,14 +82,14 @@ fn respond(groups: &[RequestedGroup], responses: Vec<Response>, context: &mut Co
     }
     ids.iter().for_each(|(topic, id)| context.learn_topic_id(*topic, *id));
     let version = context.version;
-    let mut results = groups.iter().zip(fetched).map(|(requested, response)| {
+    let mut results = groups.into_iter().zip(fetched).map(|(requested, response)| {
         let error = response.error;
-        let topics = match &requested.topics {
-            _ if error.is_some() && version >= HAS_GROUP_ERROR => Vec::new(),
-            Some(topics) => requested_offsets(topics, response, version),
+        let topics = match requested.partitions {
+            _ if error.is_some() && version >= HAS_GROUP_ERROR => Struct::default(),
+            Some(partitions) => requested_offsets(partitions, response),
             None => all_offsets(response, &ids, version),
         };
-        (requested.group.clone(), fields! { Topics: topics, ErrorCode: error })
+        (requested.group, topics.and(fields! { ErrorCode: error }))
     });
     if version < HAS_GROUP_LIST {
         return results.next().expect("the request has one group").1;
@@ -89,37 +98,39 @@ fn respond(groups: &[RequestedGroup], responses: Vec<Response>, context: &mut Co
     fields! { Groups: groups.collect::<Vec<_>>() }
 }
 
-fn requested_offsets(topics: &[RequestedTopic], response: OffsetFetchResponse, version: i16) -> Vec<Struct> {
+fn requested_offsets(requested: Vec<Requested>, response: OffsetFetchResponse) -> Struct {
     let fetched: BTreeMap<_, _> = response.partitions.into_iter().collect();
-    let result = |partition: Result<TopicPartition, ErrorCode>| match (response.error, partition) {
-        (Some(error), _) => Err(error.into()),
-        (None, Ok(partition)) => fetched[&partition].as_ref().map(Some).map_err(|error| (*error).into()),
-        (None, Err(error)) if version >= HAS_IDS => Err(error),
-        // Kafka does not check topic names. A name that no topic can have has no committed offset.
-        (None, Err(_)) => Ok(None),
-    };
-    let topic = |topic: &RequestedTopic| {
-        let partitions = topic.partitions().map(|(number, partition)| offset(number, result(partition)));
-        fields! { Name: topic.name.clone(), TopicId: topic.id, Partitions: partitions.collect::<Vec<_>>() }
-    };
-    topics.iter().map(topic).collect()
+    RESPONSE.write(requested.into_iter().map(|one| {
+        let result = match (response.error, one.partition) {
+            (Some(error), _) => Err(error.into()),
+            (None, Ok(partition)) => fetched[&partition].as_ref().map(Some).map_err(|error| (*error).into()),
+            (None, Err(error)) if error == ErrorCode::UNKNOWN_TOPIC_ID => Err(error),
+            // Kafka does not check topic names and partition numbers. An invalid one has no committed offset.
+            (None, Err(_)) => Ok(None),
+        };
+        (one.topic, one.number, offset(result))
+    }))
 }
 
 /// Lists all offsets in a response. In the versions with topic ids, a topic that has no id is left out, as in Kafka.
-fn all_offsets(response: OffsetFetchResponse, ids: &BTreeMap<Topic, TopicId>, version: i16) -> Vec<Struct> {
-    let offsets = response.partitions.iter().map(|(partition, fetched)| {
-        (*partition, offset(partition.partition, fetched.as_ref().map(Some).map_err(|error| (*error).into())))
-    });
-    let topics =
-        by_topic(offsets).into_iter().filter(|(topic, _)| version < HAS_IDS || ids.contains_key(topic));
-    topics.map(|(topic, offsets)| fields! { Name: topic, TopicId: ids.get(&topic).copied(), Partitions: offsets }).collect()
+fn all_offsets(response: OffsetFetchResponse, ids: &BTreeMap<Topic, TopicId>, version: i16) -> Struct {
+    RESPONSE.write(response.partitions.iter().filter_map(|(partition, fetched)| {
+        let topic = match version >= HAS_IDS {
+            true => TopicKey::Id(*ids.get(&partition.topic)?),
+            false => TopicKey::Name(partition.topic.name().into()),
+        };
+        Some((
+            topic,
+            partition.partition,
+            offset(fetched.as_ref().map(Some).map_err(|error| (*error).into())),
+        ))
+    }))
 }
 
-/// Builds a partition's entry in the response.
-fn offset(partition: i32, fetched: Result<Option<&CommittedOffset>, ErrorCode>) -> Struct {
+/// Builds the fields of a partition in the response.
+fn offset(fetched: Result<Option<&CommittedOffset>, ErrorCode>) -> Struct {
     let committed = fetched.ok().flatten();
     fields! {
-        PartitionIndex: partition,
         CommittedOffset: committed.map_or(Offset::NONE, |committed| committed.offset),
         CommittedLeaderEpoch: committed.and_then(|committed| committed.leader_epoch),
         Metadata: committed.map(|committed| committed.metadata.clone()).unwrap_or_default(),

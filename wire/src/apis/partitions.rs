@@ -1,4 +1,4 @@
-//! The partition lists that Produce, Fetch, ListOffsets and OffsetForLeaderEpoch have in common.
+//! The partition lists that the APIs for records, committed offsets and transactions have in common.
 
 use crate::Refusal;
 use crate::context::Context;
@@ -8,7 +8,7 @@ use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition};
 use kafka::log::log_manager::METADATA_TOPIC;
 use kafka::messages::fetch::{CurrentLeader, IsolationLevel};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How a request or response identifies a topic.
@@ -39,6 +39,23 @@ pub(super) struct Requested {
     pub number: i32,
     /// The partition, or the error with which it is refused without asking the broker.
     pub partition: Result<TopicPartition, ErrorCode>,
+}
+
+impl Requested {
+    /// Refuses the partition if a response has contained a newer id for its topic's name. This is for requests that
+    /// reach the broker with topic names only.
+    pub fn refuse_replaced_id(&mut self, context: &Context<'_>) {
+        if let (Some(id), Ok(partition)) = (self.topic.id(), self.partition)
+            && context.ids_of(partition.topic).last() != Some(&id)
+        {
+            self.partition = Err(ErrorCode::UNKNOWN_TOPIC_ID);
+        }
+    }
+}
+
+/// Returns the partitions that are sent to the broker.
+pub(super) fn accepted(requested: &[Requested]) -> Vec<TopicPartition> {
+    requested.iter().filter_map(|one| one.partition.ok()).collect()
 }
 
 impl TopicKey {
@@ -84,12 +101,35 @@ impl Layout {
         request: &'a Struct,
         context: &mut Context<'_>,
     ) -> Result<Vec<(Requested, &'a Struct)>, Refusal> {
+        let partitions =
+            |topic: &'a Struct| topic.structs(self.partitions).iter().map(|it| (it.i32(self.number), it));
+        self.read_with(request, partitions, context)
+    }
+
+    /// Returns the partitions of a request in which each topic has only an array of partition numbers. A partition that
+    /// is listed several times is returned once.
+    pub fn read_numbers(
+        &self,
+        request: &Struct,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Requested>, Refusal> {
+        let partitions = |topic: &Struct| topic.i32s(self.partitions).into_iter().map(|number| (number, ()));
+        let mut all = self.read_with(request, partitions, context)?;
+        keep_last(&mut all);
+        Ok(all.into_iter().map(|(one, ())| one).collect())
+    }
+
+    fn read_with<'a, T, Partitions: Iterator<Item = (i32, T)>>(
+        &self,
+        request: &'a Struct,
+        partitions: impl Fn(&'a Struct) -> Partitions,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<(Requested, T)>, Refusal> {
         let mut all = Vec::new();
         for fields in request.structs(self.topics) {
             let key = self.topic_key(fields, context.version);
             let topic = key.resolve(context);
-            for fields in fields.structs(self.partitions) {
-                let number = fields.i32(self.number);
+            for (number, fields) in partitions(fields) {
                 let partition = topic.and_then(|topic| match number {
                     0.. => Ok(TopicPartition { topic, partition: number }),
                     _ => Err(KafkaError::UnknownTopicOrPartition.into()),
@@ -121,6 +161,26 @@ impl Layout {
             Struct(vec![key, (self.partitions, partitions.into())])
         };
         Struct(vec![(self.topics, Value::Structs(topics.into_iter().map(topic).collect()))])
+    }
+
+    /// Like [`Layout::write`], for a response that has only an error code for each partition, in the field `name`. The
+    /// broker's `results` may be in any order.
+    pub fn write_errors(
+        &self,
+        name: &'static str,
+        requested: Vec<Requested>,
+        results: Vec<(TopicPartition, Option<impl Into<ErrorCode>>)>,
+        context: &Context<'_>,
+    ) -> Struct {
+        let errors: BTreeMap<TopicPartition, ErrorCode> =
+            results.into_iter().filter_map(|(partition, error)| Some((partition, error?.into()))).collect();
+        self.write(requested.into_iter().map(|one| {
+            let error = one.partition.map_or_else(Some, |partition| {
+                let error = *errors.get(&partition)?;
+                Some(error.known().map_or(error, |known| one.topic.error(known, one.number, context)))
+            });
+            (one.topic, one.number, Struct(vec![(name, error.into())]))
+        }))
     }
 
     /// Like [`Layout::write`], for an API whose broker responds in request order. `results` has one result for each

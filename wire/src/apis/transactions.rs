@@ -1,7 +1,7 @@
 //! The APIs of the transaction coordinator: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn,
 //! DescribeTransactions and ListTransactions. The coordinator itself chooses the error codes for old versions.
 
-use super::requested_topics::{Errors, RequestedTopic, by_topic, errors_of, partitions_of};
+use super::partitions::{Layout, accepted};
 use super::{COORDINATOR_IS_FULL, Translation, distinct};
 use crate::Refusal;
 use crate::context::Context;
@@ -9,7 +9,7 @@ use crate::value::Struct;
 use kafka::coordinator::is_internal;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::group::OFFSETS_TOPIC;
-use kafka::ids::ProducerIdAndEpoch;
+use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use kafka::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
@@ -24,6 +24,19 @@ use kafka::time::Micros;
 
 /// The producer id and epoch that mean "no producer".
 const NO_PRODUCER: ProducerIdAndEpoch = (-1, -1);
+
+/// The partitions of one transaction in an AddPartitionsToTxn request.
+const TO_ADD: Layout = Layout {
+    topics: "Topics",
+    name: "Name",
+    partitions: "Partitions",
+    number: "PartitionIndex",
+    has_ids: None,
+};
+/// The results of one transaction in an AddPartitionsToTxn response to a broker.
+const ADDED: Layout = Layout { topics: "TopicResults", partitions: "ResultsByPartition", ..TO_ADD };
+/// The results in an AddPartitionsToTxn response to a producer.
+const ADDED_FOR_PRODUCER: Layout = Layout { topics: "ResultsByTopicV3AndBelow", ..ADDED };
 
 /// Reads the fields `ProducerId` and `ProducerEpoch`.
 pub(super) fn producer_of(fields: &Struct) -> ProducerIdAndEpoch {
@@ -67,16 +80,16 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
     let entries = if is_of_producer { &of_producer[..] } else { request.structs("Transactions") };
     let (mut requests, mut transactions) = (Vec::new(), Vec::new());
     for entry in entries {
-        let numbers = |topic: &Struct| topic.i32s("Partitions");
-        let mut topics = RequestedTopic::read_all(entry.structs("Topics"), false, numbers, context);
-        for topic in &mut topics {
-            // Only a broker may add an internal topic, and it adds only the offsets topic.
-            if is_internal(&topic.name) && (is_of_producer || *topic.name != *OFFSETS_TOPIC) {
-                topic.topic = Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        let mut requested = TO_ADD.read_numbers(entry, context)?;
+        // Only a broker may add an internal topic, and it adds only the offsets topic.
+        let is_forbidden = |name: &str| is_internal(name) && (is_of_producer || name != OFFSETS_TOPIC);
+        for one in &mut requested {
+            if one.partition.is_ok_and(|partition| is_forbidden(partition.topic.name())) {
+                one.partition = Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
             }
         }
         // The coordinator adds either all partitions or none, so one refused partition fails the others.
-        let refusal = match topics.iter().any(|topic| topic.topic.is_err() && !topic.partitions.is_empty()) {
+        let refusal = match requested.iter().any(|one| one.partition.is_err()) {
             true => Some(KafkaError::OperationNotAttempted),
             false => context.is_memory_full().then_some(COORDINATOR_IS_FULL),
         };
@@ -86,38 +99,28 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
                 transactional_id: transactional_id.clone(),
                 producer: producer_of(entry),
                 verify_only: entry.bool("VerifyOnly"),
-                partitions: partitions_of(&topics),
+                partitions: accepted(&requested),
             };
             requests.push(add.into());
         }
-        transactions.push((transactional_id, topics, refusal));
+        transactions.push((transactional_id, requested, refusal));
     }
-    Ok(Translation::many(requests, move |responses: Vec<AddPartitionsToTxnResponse>, _| {
+    Ok(Translation::many(requests, move |responses: Vec<AddPartitionsToTxnResponse>, context| {
         let mut responses = responses.into_iter();
-        let mut results = transactions.into_iter().map(|(id, topics, refusal)| {
-            let partitions = match refusal {
-                Some(_) => partitions_of(&topics).into_iter().map(|partition| (partition, refusal)).collect(),
+        let layout = if is_of_producer { ADDED_FOR_PRODUCER } else { ADDED };
+        let mut results = transactions.into_iter().map(|(id, requested, refusal)| {
+            let results = match refusal {
+                Some(_) => accepted(&requested).into_iter().map(|partition| (partition, refusal)).collect(),
                 None => responses.next().expect("each request has a response").partitions,
             };
-            (id, added(&topics, &errors_of(partitions)))
+            (id, layout.write_errors("PartitionErrorCode", requested, results, context))
         });
         if is_of_producer {
-            return fields! { ResultsByTopicV3AndBelow: results.next().map(|(_, topics)| topics) };
+            return results.next().expect("the request has one transaction").1;
         }
-        let results = results.map(|(id, topics)| fields! { TransactionalId: id, TopicResults: topics });
+        let results = results.map(|(id, topics)| topics.and(fields! { TransactionalId: id }));
         fields! { ResultsByTransaction: results.collect::<Vec<_>>() }
     }))
-}
-
-/// Builds the results of one transaction in an AddPartitionsToTxn response.
-fn added(topics: &[RequestedTopic], errors: &Errors) -> Vec<Struct> {
-    let topic = |topic: &RequestedTopic| {
-        let results = topic
-            .errors(errors)
-            .map(|(number, error)| fields! { PartitionIndex: number, PartitionErrorCode: error });
-        fields! { Name: topic.name.clone(), ResultsByPartition: results.collect::<Vec<_>>() }
-    };
-    topics.iter().map(topic).collect()
 }
 
 pub(super) fn add_offsets(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
@@ -152,10 +155,11 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
                 Ok(transaction) => transaction,
                 Err(error) => return fields! { ErrorCode: error, TransactionalId: id },
             };
-            let topics =
-                by_topic(transaction.partitions.iter().map(|partition| (*partition, partition.partition)));
-            let topics =
-                topics.into_iter().map(|(topic, numbers)| fields! { Topic: topic, Partitions: numbers });
+            let topics = transaction.partitions.chunk_by(|one, next| one.topic == next.topic);
+            let topics = topics.map(|partitions: &[TopicPartition]| {
+                let numbers: Vec<i32> = partitions.iter().map(|partition| partition.partition).collect();
+                fields! { Topic: partitions[0].topic, Partitions: numbers }
+            });
             fields! {
                 TransactionalId: id,
                 TransactionState: transaction.state.name(),
