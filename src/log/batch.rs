@@ -353,8 +353,8 @@ impl RecordSet {
         }
     }
 
-    /// Returns a batch without records that the partition's leader rejects with `error`. It replaces the invalid records
-    /// of a real client, so that no other code has to handle malformed batches. A broker that does not lead the
+    /// Returns a batch without records that the partition's leader rejects with `error`. It replaces the invalid
+    /// records of a real client, so that no other code has to handle malformed batches. A broker that does not lead the
     /// partition returns its usual error.
     pub fn refused(error: KafkaError) -> RecordSet {
         let empty = seal(BatchHeader { records_count: 0, ..BatchHeader::PLAIN }, Bytes::new());

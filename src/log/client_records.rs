@@ -49,6 +49,9 @@ pub struct ClientRecords {
 impl ClientRecords {
     /// The limit on the decompressed size of a client's records for one partition: 64 MiB.
     pub const MOST_BYTES: usize = 64 << 20;
+    /// The limit on the bytes that are decompressed for all partitions of one request: 512 MiB. It bounds the time that
+    /// one request takes.
+    pub const MOST_REQUEST_BYTES: usize = 512 << 20;
     /// The limit on the number of a client's records and record headers for one partition. Each needs far more memory
     /// when it is decoded than on the wire.
     pub const MOST_RECORDS: usize = 1_000_000;
@@ -84,13 +87,15 @@ impl ClientRecords {
     /// Validates the records, and returns them as a simulated producer would have built them. The result shares no
     /// memory with the request, so a stored batch does not keep the request alive.
     ///
+    /// `decompressed` counts the bytes that were decompressed for the request. It starts at 0.
+    ///
     /// # Errors
     /// The error with which the leader must reject the records.
-    pub fn validate(self) -> Result<RecordSet, KafkaError> {
+    pub fn validate(self, decompressed: &mut usize) -> Result<RecordSet, KafkaError> {
         let validated = match &self.entries[..] {
             entries if !entries.iter().all(RecordBatch::is_valid) => Err(CorruptMessage),
-            [batch] if batch.header.magic == 2 => validate_batch(batch).map(RecordSet::Batch),
-            entries => validate_messages(entries),
+            [batch] if batch.header.magic == 2 => validate_batch(batch, decompressed).map(RecordSet::Batch),
+            entries => validate_messages(entries, decompressed),
         };
         validated.map_err(|error| if error == InvalidRecord { invalid_record(self.rule) } else { error })
     }
@@ -124,8 +129,20 @@ fn split(bytes: &Bytes) -> Result<(Vec<RecordBatch>, bool), KafkaError> {
     Ok((entries, at == bytes.len()))
 }
 
-fn decompress(compression: CompressionType, bytes: &[u8]) -> Result<Bytes, KafkaError> {
-    match compression.decompress_within(bytes, ClientRecords::MOST_BYTES) {
+fn decompress(
+    compression: CompressionType,
+    bytes: &[u8],
+    decompressed: &mut usize,
+) -> Result<Bytes, KafkaError> {
+    let limit =
+        ClientRecords::MOST_REQUEST_BYTES.saturating_sub(*decompressed).min(ClientRecords::MOST_BYTES);
+    if limit == 0 {
+        return Err(MessageTooLarge);
+    }
+    let result = compression.decompress_within(bytes, limit);
+    // A failed attempt may have decompressed as much as the limit.
+    *decompressed += result.as_ref().map_or(limit, Vec::len);
+    match result {
         Ok(plain) => Ok(plain.into()),
         Err(DecompressError::TooLarge) => Err(MessageTooLarge),
         Err(DecompressError::Corrupt) => Err(UnknownServerError),
@@ -133,7 +150,7 @@ fn decompress(compression: CompressionType, bytes: &[u8]) -> Result<Bytes, Kafka
 }
 
 /// Validates a batch of format v2 whose CRC is correct, and returns a corrected copy.
-fn validate_batch(batch: &RecordBatch) -> Result<RecordBatch, KafkaError> {
+fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<RecordBatch, KafkaError> {
     let header = &batch.header;
     let compression = CompressionType::of(header.attributes).ok_or(UnknownServerError)?;
     let has_count = header.records_count > 0 && header.last_offset_delta == header.records_count - 1;
@@ -147,7 +164,7 @@ fn validate_batch(batch: &RecordBatch) -> Result<RecordBatch, KafkaError> {
     }
     let plain = match compression {
         CompressionType::None => batch.records.clone(),
-        _ => decompress(compression, &batch.records)?,
+        _ => decompress(compression, &batch.records, decompressed)?,
     };
     let summary = summarize(header, &plain).ok_or(InvalidRecord)?;
     if summary.records_and_headers > ClientRecords::MOST_RECORDS {
@@ -211,14 +228,15 @@ fn take_sized<'a>(input: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
 }
 
 /// Validates a message set of magic 0 or 1 whose outer CRCs are correct, and encodes it again with magic 1.
-fn validate_messages(entries: &[RecordBatch]) -> Result<RecordSet, KafkaError> {
+fn validate_messages(entries: &[RecordBatch], decompressed: &mut usize) -> Result<RecordSet, KafkaError> {
     let outer = entries[0].header;
     let compression = CompressionType::of(outer.attributes).ok_or(UnknownServerError)?;
     let inner;
     let messages = match entries {
         _ if compression == CompressionType::None => entries,
         [wrapper] => {
-            let plain = decompress(compression, &message_set::packed(wrapper).ok_or(InvalidRecord)?)?;
+            let plain =
+                decompress(compression, &message_set::packed(wrapper).ok_or(InvalidRecord)?, decompressed)?;
             inner = split(&plain)?;
             if !inner.1 || !inner.0.iter().all(RecordBatch::is_valid) {
                 return Err(CorruptMessage);
@@ -259,7 +277,7 @@ mod tests {
     }
 
     fn validated(bytes: &Bytes, version: i16, release: Release) -> Result<RecordSet, KafkaError> {
-        ClientRecords::parse(bytes, version, release)?.validate()
+        ClientRecords::parse(bytes, version, release)?.validate(&mut 0)
     }
 
     fn changed(compression: CompressionType, change: fn(&mut BatchHeader)) -> RecordBatch {
@@ -359,6 +377,15 @@ mod tests {
             }
         }
         assert!(accepted > 0);
+    }
+
+    #[test]
+    fn the_partitions_of_a_request_share_a_size_limit() {
+        let bytes = bytes_of(&[changed(CompressionType::Gzip, |_| ())]);
+        let mut decompressed = ClientRecords::MOST_REQUEST_BYTES - records::build(&given()).records.len();
+        let mut validate =
+            || ClientRecords::parse(&bytes, 9, NEWEST).unwrap().validate(&mut decompressed).err();
+        assert_eq!([validate(), validate()], [None, Some(MessageTooLarge)]);
     }
 
     #[test]

@@ -166,7 +166,7 @@ fn message_sets_of_kafka_pass_validation_with_the_same_records() {
         let (id, batches) = (&vector["id"], vector["batches"].as_array().expect("a list"));
         let bytes = Bytes::from(hex(vector["bytes"].as_str().expect("hex")));
         let validated =
-            ClientRecords::parse(&bytes, 2, Release::new(3, 9, 0)).and_then(ClientRecords::validate);
+            ClientRecords::parse(&bytes, 2, Release::new(3, 9, 0)).and_then(|it| it.validate(&mut 0));
         if batches.iter().any(|batch| batch["timestamp_type"] == "LogAppendTime") {
             assert_eq!(validated, Err(KafkaError::InvalidTimestamp), "{id}");
             continue;

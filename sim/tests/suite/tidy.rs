@@ -440,8 +440,18 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
     let names: Vec<&str> =
         dependencies.lines().filter_map(|line| line.split('=').next()).map(str::trim).collect();
     for name in names.into_iter().filter(|name| !name.is_empty() && !name.starts_with('#')) {
-        let allowed =
-            ["bytes", "rand_core", "crc32c", "imbl", "flate2", "lz4_flex", "regex-lite", "snap", "zstd"];
+        let allowed = [
+            "bytes",
+            "rand_core",
+            "crc32c",
+            "imbl",
+            "flate2",
+            "lz4_flex",
+            "regex-lite",
+            "snap",
+            "twox-hash",
+            "zstd",
+        ];
         assert!(
             allowed.contains(&name),
             "{name} is a new dependency of the core: it does no IO and stays small"

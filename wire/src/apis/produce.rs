@@ -70,7 +70,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         2.. if release.is_in(CHECKS_SINGLE_PRODUCER) => Some(KafkaError::InvalidProducerIdMapping.into()),
         _ => acks.is_none().then_some(KafkaError::InvalidRequiredAcks.into()),
     };
-    let (mut partitions, mut topic_ids) = (Vec::new(), BTreeMap::new());
+    let (mut partitions, mut topic_ids, mut decompressed) = (Vec::new(), BTreeMap::new(), 0);
     for (one, records) in requested.iter_mut().zip(parsed) {
         one.partition = request_error.map_or(one.partition, Err);
         let Ok(partition) = one.partition else { continue };
@@ -83,7 +83,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         }
         let records = match context.is_memory_full() {
             true => Err(KafkaError::KafkaStorageError),
-            false => records.and_then(ClientRecords::validate),
+            false => records.and_then(|records| records.validate(&mut decompressed)),
         };
         partitions.push((partition, records.unwrap_or_else(RecordSet::refused)));
     }
