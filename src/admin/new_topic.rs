@@ -57,13 +57,19 @@ pub(crate) fn placement(
     Ok(Placement::Assigned(assignment.iter().map(assigned).collect()))
 }
 
-/// Returns the result for a topic that is created with this placement, without its id.
-pub(crate) fn created(placement: &Placement) -> CreatedTopic {
+/// Returns the result for a topic that is created with this placement, without its id and its list of settings.
+pub(crate) fn created(topic: &NewTopic, placement: &Placement) -> CreatedTopic {
     let replication_factor = match placement {
         Placement::Counted { replication_factor, .. } => *replication_factor,
         Placement::Assigned(all) => all.values().next().map_or(0, |first| first.replicas.len() as i16),
     };
-    CreatedTopic { topic_id: None, partitions: placement.partitions() as i32, replication_factor }
+    CreatedTopic {
+        topic_id: None,
+        partitions: placement.partitions() as i32,
+        replication_factor,
+        overrides: topic.settings.clone(),
+        configs: Vec::new(),
+    }
 }
 
 /// Rejects `added` new partitions if a cluster with `existing` partitions would then exceed [`MAX_PARTITIONS`].

@@ -38,9 +38,7 @@ impl Broker {
             ZooKeeper(control) => control.describe_configs(reply_to, request, &self.data, env),
             KRaft(control) => {
                 let (data, image) = (&self.data, control.image());
-                let dynamic = image.dynamic_settings(data.config.id);
-                let mut describer =
-                    ConfigDescriber::new(&data.era, &data.config, true, dynamic, control.topic_defaults());
+                let mut describer = control.config_describer(data);
                 let is_combined = control.as_controller().is_some();
                 describer
                     .add_static("process.roles", if is_combined { "broker,controller" } else { "broker" });

@@ -3,6 +3,8 @@
 //! A KRaft controller rejects a whole request with the short form of the response.
 
 use super::api_error::ApiError;
+use super::describe_configs::ConfigEntry;
+use crate::config::ConfigDescriber;
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::time::Micros;
 use std::collections::BTreeMap;
@@ -51,6 +53,10 @@ pub struct CreatedTopic {
     pub partitions: i32,
     /// The number of replicas of each partition.
     pub replication_factor: i16,
+    /// The settings that the topic overrides.
+    pub(crate) overrides: BTreeMap<String, String>,
+    /// All settings of the topic. The broker that responds to the client lists them.
+    pub configs: Vec<ConfigEntry>,
 }
 
 impl NewTopic {
@@ -69,9 +75,18 @@ impl CompleteCreateTopicsRequest {
 }
 
 impl CompleteCreateTopicsResponse {
+    /// Lists the settings of each created topic, as DescribeConfigs would.
+    pub(crate) fn list_configs(&mut self, describer: &ConfigDescriber<'_>) {
+        for created in self.topics.values_mut().flatten() {
+            created.configs = describer.topic(&created.overrides);
+            created.configs.iter_mut().for_each(|entry| entry.synonyms = Vec::new());
+        }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        16 + 48 * self.topics.len() as u64
+        let configs: usize = self.topics.values().flatten().map(|created| created.configs.len()).sum();
+        16 + 48 * (self.topics.len() + configs) as u64
     }
 }
 

@@ -217,9 +217,9 @@ macro_rules! apis {
         }
 
         impl Request {
-            /// Returns whether the request is a complete form, which only real clients send.
-            pub(crate) fn is_complete_form(&self) -> bool {
-                matches!(self, $(Request::$form(_))|*)
+            /// Returns whether a request for the controller is of a kind that only real clients send.
+            pub(crate) fn is_from_real_client(&self) -> bool {
+                matches!(self, Request::AlterConfigs(_) $(| Request::$form(_))*)
             }
         }
 

@@ -43,7 +43,7 @@ impl QuorumController {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
-            let (mut created, added) = (new_topic::created(&placement), placement.partitions());
+            let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
             let own =
                 self.new_topic(CreateTopicsRequest { topic, placement, settings: new.settings }, env)?;
             new_topic::check_partition_limit(existing, added)?;

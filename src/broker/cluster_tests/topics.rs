@@ -84,7 +84,7 @@ fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
     let assigned =
         NewTopic { assignment: [(0, vec![BrokerId(2), BrokerId(1)])].into(), ..NewTopic::new(-1, -1) };
     let request = creation(&[
-        ("a", NewTopic::new(2, 3)),
+        ("a", NewTopic { settings: [("retention.ms".into(), "5".into())].into(), ..NewTopic::new(2, 3) }),
         ("b", NewTopic::new(-1, -1)),
         ("c", assigned.clone()),
         ("d", NewTopic::new(1, 4)),
@@ -101,6 +101,13 @@ fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
     assert_eq!(client.partitions("a", false), Err(UnknownTopicOrPartition));
     let created = client.create(request.clone());
     assert_eq!(counts(&created), expected);
+    let retention = |result: &Result<CreatedTopic, ApiError>| {
+        result.as_ref().ok()?.configs.iter().find(|entry| entry.name == "retention.ms")?.value.clone()
+    };
+    assert_eq!(
+        [retention(&created[0]), retention(&created[1])],
+        [Some("5".into()), Some("604800000".into())]
+    );
     assert_eq!(code(&client.create(request)[0]), Some(TopicAlreadyExists.into()));
 
     assert_eq!((client.enlarge("a", 3, true), client.partitions("a", false)), (None, Ok(2)));

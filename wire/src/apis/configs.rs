@@ -3,7 +3,7 @@
 //! A request that alters several resources becomes one request for each. Only topics and brokers are resources: loggers,
 //! client metrics and groups get INVALID_REQUEST.
 
-use super::Translation;
+use super::{Translation, error_message};
 use crate::context::Context;
 use crate::value::Struct;
 use crate::{MOST_REQUESTS, Refusal};
@@ -26,9 +26,6 @@ use std::sync::Arc;
 const TOPIC: i8 = 2;
 /// The resource type of brokers.
 const BROKER: i8 = 4;
-
-/// The most bytes of an error message. A message can quote names and values of the request, and must fit in a string.
-const LONGEST_MESSAGE: usize = 4096;
 
 /// The type and name of a resource, as in the request.
 type ResourceKey = (i8, Arc<str>);
@@ -172,10 +169,7 @@ fn invalid(message: impl Into<String>) -> OperatorError {
 
 /// Returns the fields that the results of all three APIs have.
 fn result((kind, name): ResourceKey, error: Option<OperatorError>) -> Struct {
-    let message = error.as_ref().map(|error| {
-        let within = error.message.char_indices().take_while(|(position, _)| *position < LONGEST_MESSAGE);
-        within.map(|(_, letter)| letter).collect::<String>()
-    });
+    let message = error.as_ref().map(|error| error_message(&error.message));
     fields! { ErrorCode: error.map(|error| error.error), ErrorMessage: message, ResourceType: kind, ResourceName: name }
 }
 
@@ -185,18 +179,25 @@ fn entry(mut entry: ConfigEntry, context: &Context<'_>) -> Struct {
         (entry.value, entry.source) = (Some(address), ConfigSource::StaticBroker);
         entry.synonyms.clear();
     }
+    let common = config_fields(&entry);
     let synonyms = entry.synonyms.into_iter();
     let synonyms = synonyms.map(|one| fields! { Name: one.name, Value: one.value, Source: one.source as i8 });
-    fields! {
-        Name: entry.name,
-        Value: entry.value,
-        ReadOnly: entry.read_only,
+    common.and(fields! {
         IsDefault: entry.source == ConfigSource::Default,
-        ConfigSource: entry.source as i8,
-        IsSensitive: entry.config_type.is_sensitive(),
         Synonyms: synonyms.collect::<Vec<_>>(),
         ConfigType: entry.config_type as i8,
         Documentation: None::<String>,
+    })
+}
+
+/// Returns the fields that describe a setting in both DescribeConfigs and CreateTopics.
+pub(super) fn config_fields(entry: &ConfigEntry) -> Struct {
+    fields! {
+        Name: &*entry.name,
+        Value: entry.value.as_deref(),
+        ReadOnly: entry.read_only,
+        ConfigSource: entry.source as i8,
+        IsSensitive: entry.config_type.is_sensitive(),
     }
 }
 
@@ -253,7 +254,7 @@ mod tests {
         let code = |result: &Struct| if result.is_null("ErrorCode") { 0 } else { result.i16("ErrorCode") };
         let results = response.structs("Responses");
         assert_eq!(results.iter().map(code).collect::<Vec<_>>(), cases.map(|case| case.3));
-        assert_eq!(results[7].str("ErrorMessage").len(), LONGEST_MESSAGE);
+        assert_eq!(results[7].str("ErrorMessage").len(), super::super::LONGEST_MESSAGE);
     }
 
     #[test]

@@ -84,6 +84,9 @@ const APIS: &[Api] = &[
 /// returns it when a coordinator cannot append to its log, and clients retry.
 const COORDINATOR_IS_FULL: KafkaError = KafkaError::CoordinatorNotAvailable;
 
+/// The most bytes of an error message. A message can quote names and values of the request, and must fit in a string.
+const LONGEST_MESSAGE: usize = 4096;
+
 /// An API that is offered to clients.
 pub(crate) struct Api {
     pub key: ApiKey,
@@ -136,6 +139,15 @@ fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
     let mut seen = BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));
     names
+}
+
+/// Shortens an error message to about [`LONGEST_MESSAGE`] bytes.
+fn error_message(message: &str) -> String {
+    message
+        .char_indices()
+        .take_while(|(position, _)| *position < LONGEST_MESSAGE)
+        .map(|(_, letter)| letter)
+        .collect()
 }
 
 impl Translation {

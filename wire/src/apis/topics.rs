@@ -3,7 +3,8 @@
 //! An entry that the broker's request cannot represent, such as a duplicate or an illegal name, gets its error here.
 //! The other entries are sent to the broker in one request.
 
-use super::Translation;
+use super::configs::config_fields;
+use super::{Translation, error_message};
 use crate::Refusal;
 use crate::context::{Context, MOST_TOPIC_NAMES};
 use crate::value::Struct;
@@ -26,8 +27,8 @@ use kafka::time::Micros;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The most characters of an error message that are sent. A message can quote a name or a value of any length.
-const MOST_MESSAGE_CHARACTERS: usize = 1_000;
+/// The most topics in one CreateTopics request. The response lists all settings of each topic.
+const MOST_NEW_TOPICS: usize = 5_000;
 
 /// The first DeleteTopics version that can report TOPIC_DELETION_DISABLED.
 const HAS_DELETION_DISABLED: i16 = 3;
@@ -73,8 +74,7 @@ fn results<K, S: Ord, R>(
 }
 
 fn error_fields(error: Option<ApiError>) -> Struct {
-    let message = error.as_ref().and_then(|error| error.message.as_deref());
-    let message = message.map(|message| message.chars().take(MOST_MESSAGE_CHARACTERS).collect::<String>());
+    let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
     fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
 }
 
@@ -105,6 +105,11 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
     let era = Era::of(context.release);
     let entries = entries(by_name(request), |name, entry| {
+        if request.structs("Topics").len() > MOST_NEW_TOPICS {
+            let message =
+                format!("Trial allows at most {MOST_NEW_TOPICS} topics in one CreateTopics request.");
+            return Err(ApiError::new(KafkaError::PolicyViolation, message));
+        }
         validate_topic_name(name, &era)?;
         check_memory(context)?;
         let topic = context.topic(name).map_err(|error| {
@@ -127,6 +132,7 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
                 TopicId: created.topic_id,
                 NumPartitions: created.partitions,
                 ReplicationFactor: created.replication_factor,
+                Configs: created.configs.iter().map(config_fields).collect::<Vec<_>>(),
             })
         });
         fields! { Topics: topics.collect::<Vec<_>>() }
@@ -203,4 +209,82 @@ pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> 
         let topics = all.map(|(name, result)| fields! { Name: name }.and(error_fields(result.err())));
         fields! { Results: topics.collect::<Vec<_>>() }
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::{Cluster, Origin};
+    use kafka::command::OperatorError;
+    use kafka::messages::create_topics::CreateTopicsResponse;
+    use kafka::messages::{Request, Response};
+
+    /// Translates a request, and answers it with REQUEST_TIMED_OUT. Returns the broker's request, and the error codes
+    /// in the response field `results`.
+    fn time_out(
+        translate: super::super::Translate,
+        request: Struct,
+        results: &str,
+        cluster: &mut Cluster,
+    ) -> (Request, Vec<i16>) {
+        let origin =
+            Origin { broker: BrokerId(1), release: Release::new(4, 0, 0), version: 6, client_id: "".into() };
+        let context = &mut Context::new(origin, cluster);
+        let request = request.and(fields! { TimeoutMs: -1, ValidateOnly: false });
+        let Translation { mut requests, respond } = translate(&request, context).unwrap();
+        let outcome = Err(OperatorError::new(KafkaError::RequestTimedOut, ""));
+        let response =
+            respond(vec![Response::from(CreateTopicsResponse { outcome })], context).unwrap().unwrap();
+        (requests.remove(0), response.structs(results).iter().map(|result| result.i16("ErrorCode")).collect())
+    }
+
+    fn creatable(name: &str, value: Option<&str>) -> Struct {
+        fields! {
+            Name: name,
+            NumPartitions: 1,
+            ReplicationFactor: 1,
+            Assignments: Vec::<Struct>::new(),
+            Configs: vec![fields! { Name: "retention.ms", Value: value }],
+        }
+    }
+
+    #[test]
+    fn only_the_topics_that_a_request_can_represent_reach_the_broker() {
+        use KafkaError::*;
+        let topics =
+            [("a b", Some("1")), ("null", None), ("sent", Some("1")), ("twice", None), ("twice", None)];
+        let request = fields! { Topics: topics.map(|(name, value)| creatable(name, value)).to_vec() };
+        let (sent, codes) = time_out(create_topics, request, "Topics", &mut Cluster::default());
+        assert_eq!(
+            codes,
+            [InvalidTopic, InvalidConfig, RequestTimedOut, InvalidRequest].map(KafkaError::code)
+        );
+        let Request::CompleteCreateTopics(sent) = sent else { panic!("{sent:?}") };
+        assert_eq!(sent.topics.into_keys().collect::<Vec<_>>(), [Topic::new("sent")]);
+    }
+
+    #[test]
+    fn no_topic_is_created_at_the_memory_limit_or_by_too_large_a_request() {
+        for (count, is_memory_full) in [(1, true), (MOST_NEW_TOPICS + 1, false)] {
+            let mut cluster = Cluster::default();
+            cluster.is_memory_full = is_memory_full;
+            let topics: Vec<_> =
+                (0..count).map(|number| creatable(&format!("t{number}"), Some("1"))).collect();
+            let (_, codes) = time_out(create_topics, fields! { Topics: topics }, "Topics", &mut cluster);
+            assert_eq!(codes, vec![KafkaError::PolicyViolation.code(); count]);
+        }
+    }
+
+    #[test]
+    fn a_topic_to_delete_has_either_a_name_or_an_id() {
+        use KafkaError::*;
+        let topics = [(None, 0), (None, 1), (Some("t"), 0), (Some("t"), 1)];
+        let topics = topics.map(|(name, id): (Option<&str>, _)| fields! { Name: name, TopicId: TopicId(id) });
+        let request = fields! { Topics: topics.to_vec(), TopicNames: Vec::<&str>::new() };
+        let (_, codes) = time_out(delete_topics, request, "Responses", &mut Cluster::default());
+        assert_eq!(
+            codes,
+            [InvalidRequest, RequestTimedOut, RequestTimedOut, InvalidRequest].map(KafkaError::code)
+        );
+    }
 }

@@ -58,7 +58,7 @@ impl<T> ControllerChannel<T> {
     }
 
     /// Returns the pending requests.
-    pub fn requests(&self) -> impl Iterator<Item = &Request> {
+    pub fn requests(&self) -> impl ExactSizeIterator<Item = &Request> {
         self.queue.iter().map(|pending| &pending.request)
     }
 

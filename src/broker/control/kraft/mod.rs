@@ -25,7 +25,7 @@ use crate::broker::groups::InternalTopic;
 use crate::client::backoff::ExponentialBackoff;
 use crate::client::{ClientSettings, NetworkClient};
 use crate::common::Component;
-use crate::config::{BrokerConfig, TopicConfig};
+use crate::config::{BrokerConfig, ConfigDescriber, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset, Topic};
@@ -59,6 +59,10 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// How long a broker keeps trying to forward an admin request.
 const FORWARDING_TIMEOUT: Micros = Micros::from_millis(60_000);
+
+/// The maximum number of requests that wait to be forwarded. A client can disconnect and send another request while its
+/// last one still waits, so the number of connections does not bound them.
+const MAX_FORWARDED: usize = 1_000;
 
 /// The kinds of request that a broker sends to the KRaft controller on its own behalf. Registration and heartbeats are
 /// handled separately.
@@ -243,8 +247,22 @@ impl KRaftControl {
         }
     }
 
+    /// Returns the broker's current settings.
+    pub(in crate::broker) fn config_describer<'a>(&self, data: &'a DataPlane) -> ConfigDescriber<'a> {
+        let dynamic = self.image.dynamic_settings(data.config.id);
+        ConfigDescriber::new(&data.era, &data.config, true, dynamic, self.configs.defaults())
+    }
+
     /// Forwards an admin request to the active controller.
-    pub(in crate::broker) fn forward(&mut self, context: RequestContext, request: Request, env: &Env<'_>) {
+    pub(in crate::broker) fn forward(
+        &mut self,
+        context: RequestContext,
+        request: Request,
+        env: &mut Env<'_>,
+    ) {
+        if request.is_from_real_client() && self.forwarded.requests().len() >= MAX_FORWARDED {
+            return env.reply(context.reply_to, timed_out(&request));
+        }
         self.forwarded.enqueue(request, Some(context.reply_to), env.now + FORWARDING_TIMEOUT);
     }
 
@@ -260,7 +278,7 @@ impl KRaftControl {
                 topics.retain(|topic, _| !pending.topics.contains_key(topic));
             }
         }
-        if !topics.is_empty() {
+        if !topics.is_empty() && self.forwarded.requests().len() < MAX_FORWARDED {
             let request = CompleteCreateTopicsRequest { topics, ..CompleteCreateTopicsRequest::default() };
             self.forwarded.enqueue(request.into(), None, now + FORWARDING_TIMEOUT);
         }
@@ -296,7 +314,7 @@ impl KRaftControl {
         }
     }
 
-    fn on_response(&mut self, call: CallId, response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
+    fn on_response(&mut self, call: CallId, mut response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.heartbeats.on_response(call, &response, env.now).is_some() {
             return self.on_lifecycle_response(response, data, env);
         }
@@ -318,6 +336,9 @@ impl KRaftControl {
             return;
         }
         if let Some(Some(reply_to)) = self.forwarded.on_response(call, &response, env.now) {
+            if let Response::CompleteCreateTopics(response) = &mut response {
+                response.list_configs(&self.config_describer(data));
+            }
             env.reply(reply_to, response);
         }
     }
@@ -381,12 +402,7 @@ impl KRaftControl {
         }
         while let Some((client, request)) = self.forwarded.pop_expired(env.now) {
             match client {
-                Some(reply_to) if request.is_complete_form() => {
-                    env.reply(
-                        reply_to,
-                        request.api().refused(KafkaError::RequestTimedOut, "The request timed out."),
-                    );
-                }
+                Some(reply_to) if request.is_from_real_client() => env.reply(reply_to, timed_out(&request)),
                 // A simulated admin tool retries after a disconnect.
                 Some(reply_to) => env.push(Effect::HangUp { connection: reply_to.connection }),
                 None => {}
@@ -606,4 +622,9 @@ impl KRaftControl {
             self.raft.create_snapshot(&self.image.to_bytes(), env);
         }
     }
+}
+
+/// Returns the response to a real client's request that the broker could not forward in time.
+fn timed_out(request: &Request) -> Response {
+    request.api().refused(KafkaError::RequestTimedOut, "The request timed out.")
 }

@@ -43,6 +43,12 @@ impl ZooKeeperControl {
         })
     }
 
+    /// Returns the broker's current settings.
+    pub(super) fn config_describer<'a>(&self, data: &'a DataPlane) -> ConfigDescriber<'a> {
+        let dynamic = self.dynamic_settings(data.config.id);
+        ConfigDescriber::new(&data.era, &data.config, false, dynamic, self.configs.defaults())
+    }
+
     /// Starts reading the config znodes of the topics in a DescribeConfigs request.
     pub(in crate::broker) fn describe_configs(
         &mut self,
@@ -100,9 +106,7 @@ impl ZooKeeperControl {
                     Ok(_) | Err(ZkError::NoNode) => Ok(StoredSettings::new()),
                     Err(error) => Err(unexpected(*error, &topic_config_path(topic))),
                 };
-                let dynamic = self.dynamic_settings(data.config.id);
-                let describer =
-                    ConfigDescriber::new(&data.era, &data.config, false, dynamic, self.configs.defaults());
+                let describer = self.config_describer(data);
                 env.reply(reply_to, data.describe_configs(&request, &describer, of_topic).into());
             }
             ConfigRequest::Alter(reply_to, alteration, mut tool) => {

@@ -2,8 +2,8 @@
 //!
 //! 1. Only the active controller accepts CreateTopics, CreatePartitions and DeleteTopics. Every broker creates topics
 //!    automatically for a Metadata request.
-//! 2. The broker validates and writes one topic at a time, with the same steps as the admin tools. The request's timeout
-//!    does not apply to this phase.
+//! 2. The broker validates and writes one topic at a time, with the same steps as the admin tools. The request's
+//!    timeout does not apply to this phase.
 //! 3. The request waits until the broker's metadata cache shows a leader for each new partition, or no longer contains
 //!    the deleted topics. A topic that is not ready at the timeout gets REQUEST_TIMED_OUT, but the change continues.
 
@@ -114,8 +114,8 @@ impl Reply {
 }
 
 impl Change {
-    /// Handles the results of the change's last ZooKeeper operations. `outcome` is empty at the start. `existing` is the
-    /// number of partitions in the cluster.
+    /// Handles the results of the change's last ZooKeeper operations. `outcome` is empty at the start. `existing` is
+    /// the number of partitions in the cluster.
     fn proceed(
         &mut self,
         topic: Topic,
@@ -166,7 +166,7 @@ impl Operation {
             ));
         }
         let placement = new_topic::placement(&new, &data.config, &data.era)?;
-        let created = new_topic::created(&placement);
+        let created = new_topic::created(&new, &placement);
         let change = Change::Create(CreateTopic::new(topic, placement, new.settings), created.partitions);
         self.unwritten.push_back((topic, change));
         Ok(created)
@@ -267,12 +267,15 @@ impl ZooKeeperControl {
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let reply = |topics| Reply::CreateTopics(CompleteCreateTopicsResponse { topics });
-        let mut operation = Operation::new(reply_to, request.timeout, reply(BTreeMap::new()));
+        let mut response = CompleteCreateTopicsResponse { topics: BTreeMap::new() };
+        let mut operation = Operation::new(reply_to, request.timeout, Reply::CreateTopics(response.clone()));
         let mut create =
             |topic, new| self.check_controller().and_then(|()| operation.create(topic, new, data));
-        let topics = request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
-        (operation.response, operation.validate_only) = (reply(topics), request.validate_only);
+        response.topics =
+            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
+        response.list_configs(&self.config_describer(data));
+        (operation.response, operation.validate_only) =
+            (Reply::CreateTopics(response), request.validate_only);
         self.start_operation(operation, data, env);
     }
 
@@ -338,8 +341,8 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Continues the topic requests until one of them waits for ZooKeeper. `outcome` holds the results for the change in
-    /// progress, and is empty if there is none.
+    /// Continues the topic requests until one of them waits for ZooKeeper. `outcome` holds the results for the change
+    /// in progress, and is empty if there is none.
     pub(super) fn write_topics(&mut self, mut outcome: Outcome, data: &DataPlane, env: &mut Env<'_>) {
         let (admin, cache) = (&mut self.topic_admin, &data.replicas.metadata);
         // The controller reads a new topic from ZooKeeper before any metadata cache receives it.
