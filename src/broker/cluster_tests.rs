@@ -1,6 +1,7 @@
 //! Tests of whole brokers with ZooKeeper in every release, over a lossless network with a latency of 1 ms. The
 //! simulator's own tests cover clock skew, faults and the printed description of a run.
 
+mod arbitrary_requests;
 mod client_quotas;
 mod groups;
 mod kraft;

@@ -459,13 +459,13 @@ fn run<N: Node>(
     wrong
 }
 
-fn with_zookeeper(release: &str) -> Cluster {
+pub(super) fn with_zookeeper(release: &str) -> Cluster {
     let mut cluster = Cluster::of(release);
     TOPICS.iter().for_each(|topic| cluster.create_topic(topic, &[1, 2]));
     cluster
 }
 
-fn with_kraft(release: &str) -> kraft::Cluster {
+pub(super) fn with_kraft(release: &str) -> kraft::Cluster {
     let mut cluster = kraft::Cluster::new(release);
     TOPICS.iter().for_each(|topic| cluster.create_topic(topic, &[1, 2]));
     cluster
