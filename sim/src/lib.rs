@@ -83,6 +83,10 @@ mod processors;
 pub mod record_name;
 pub mod recording;
 pub mod scenario;
+#[cfg(feature = "cli")]
+mod serve;
+#[cfg(feature = "cli")]
+mod session;
 pub mod shrink;
 pub mod trace;
 pub mod tracing_log;

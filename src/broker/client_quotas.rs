@@ -276,6 +276,11 @@ impl Broker {
         self.client_ids = client_ids;
     }
 
+    /// Tells the broker the `client.id` of one more client.
+    pub fn add_client_id(&mut self, node: NodeId, client_id: &str) {
+        Arc::make_mut(&mut self.client_ids).insert(node, client_id.into());
+    }
+
     /// Returns the time until which the broker reads no request from a connection, because its client is throttled.
     pub fn muted_until(&self, connection: ConnectionId) -> Option<Time> {
         Some(self.data.replicas.client_quotas.as_ref()?.throttled.get(&connection)?.until)

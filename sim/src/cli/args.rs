@@ -10,6 +10,7 @@ use super::options::{
     trials, wall_time,
 };
 use super::perf::Perf;
+use super::serve::Serve;
 use super::sum::Sum;
 use super::view::View;
 use crate::explore::parts::Part;
@@ -87,6 +88,8 @@ pub enum Command {
     Course(Course),
     /// Run scenarios: print what happens in one release, and check the expected results (verdicts).
     Run(Run),
+    /// Serve a simulated cluster to real Kafka clients, with faults on demand and a verdict at the end.
+    Serve(Box<Serve>),
     /// Show a scenario's result in each Kafka release that it lists, or show what changed between releases.
     Eras(Eras),
     /// Export a simulation as an interactive HTML page, a trace or a diagram.

@@ -32,6 +32,7 @@ mod replay;
 mod reproduce;
 mod run;
 mod seeds;
+mod serve;
 mod shrink;
 mod sum;
 mod sweep;
@@ -89,6 +90,7 @@ pub fn main() -> ExitCode {
     max_zoom(&arguments.command).is_closest();
     let outcome = match &arguments.command {
         Command::Run(run) => run::run(run, &mut out),
+        Command::Serve(serve) => serve::serve(serve, &mut out),
         Command::Eras(eras) => eras::eras(eras, &mut out),
         Command::Compare(compare) => compare::compare(compare, &mut out),
         Command::Explore(explore) => explore::explore(explore, &mut out),

@@ -18,7 +18,7 @@ use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;
 use kafka::log::conversion::as_in_the_log;
 use kafka::messages::{ApiKey, Request, Response};
-use kafka::node::{Effect, ExitReason, ReplyTo};
+use kafka::node::{Channel, Effect, ExitReason, ReplyTo};
 use kafka::note::Note;
 use kafka::time::{Micros, Time};
 
@@ -105,18 +105,34 @@ impl World {
             }
             return;
         };
+        let packet = Packet::Request { call, version, expects_answer, request };
+        self.transmit_request(id, (node, to, channel), (connection, alive), packet, leaves);
+    }
+
+    /// Sends a request from `node` to `to`, unless an injected fault takes it or its connection is not `alive`.
+    #[inline(always)]
+    pub(super) fn transmit_request(
+        &mut self,
+        id: EventId,
+        (node, to, channel): (NodeId, NodeId, Channel),
+        (connection, alive): (ConnectionId, bool),
+        packet: Packet,
+        leaves: Time,
+    ) {
+        let Packet::Request { version, ref request, .. } = packet else {
+            unreachable!("the caller passes only requests");
+        };
         let verdict = if alive {
-            network.rules.judge(Some(request.api()), channel, Side::Request, node, to)
+            self.kernel.network.rules.judge(Some(request.api()), channel, Side::Request, node, to)
         } else {
             Verdict::Lose
         };
         if self.is_watched() {
             for event in send_events(verdict) {
-                let fact = Fact::Request { to, channel, version, request: &request, event };
+                let fact = Fact::Request { to, channel, version, request, event };
                 self.record(id, node, fact);
             }
         }
-        let packet = Packet::Request { call, version, expects_answer, request };
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         network.transmit(scheduler, connection, Direction::Forward, packet, leaves, verdict);
     }
@@ -266,7 +282,7 @@ impl World {
 pub(crate) fn packet_fact(
     packet: &Packet,
     to: NodeId,
-    channel: kafka::node::Channel,
+    channel: Channel,
     event: MessageEvent,
 ) -> Option<Fact<'_>> {
     match packet {

@@ -24,6 +24,7 @@ mod described;
 pub mod effects;
 pub mod encoding;
 pub mod entropy;
+pub(crate) mod external;
 pub mod hash;
 pub mod host;
 pub mod machine;
@@ -112,6 +113,8 @@ pub(crate) struct Scratch {
     /// The times of the requests that brokers with hardware limits have completed, until `trial perf` reads them.
     /// `None` unless `trial perf` is running.
     pub request_times: Option<Vec<(NodeId, crate::load::RequestTimes)>>,
+    /// What has arrived for real clients, until `trial serve` takes it.
+    pub external: std::collections::VecDeque<external::ExternalEvent>,
 }
 
 /// An entry of the event queue.

@@ -184,6 +184,14 @@ impl Turns {
         turns
     }
 
+    /// Makes room for `nodes` nodes.
+    pub(crate) fn grow(&mut self, nodes: usize) {
+        if nodes > self.width {
+            let old = std::mem::replace(self, Turns::new(nodes));
+            old.keys.into_iter().enumerate().for_each(|(node, key)| self.set(node, key));
+        }
+    }
+
     /// Returns when a simulated node next needs the CPU, as a sort key: the time, and the order among simultaneous
     /// events.
     pub fn get(&self, node: usize) -> Key {

@@ -227,6 +227,7 @@ impl World {
     #[inline]
     fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         match self.kernel.machines[usize::from(node.0)].server {
+            None if self.nodes.is_external(node) => self.handle_external(node, item),
             None => self.handle(node, item),
             Some(_) => self.offer(node, item),
         }

@@ -351,6 +351,13 @@ impl Metrics {
         self.brokers = nodes.broker_nodes().map(|(_, node)| node).collect();
     }
 
+    /// Makes room for a node that is added during the run.
+    pub(crate) fn add_node(&mut self) {
+        if self.is_on() {
+            self.nodes.push(Sensors::default());
+        }
+    }
+
     /// Returns whether metrics are enabled.
     #[inline]
     pub fn is_on(&self) -> bool {

@@ -176,6 +176,11 @@ pub struct Scene<'a> {
 }
 
 impl Moments {
+    /// Makes room for a node that is added during the run.
+    pub(crate) fn add_node(&mut self) {
+        self.lives.push(Series::default());
+    }
+
     /// Starts to record the history of the cluster's state. The history begins with the state after the event `last`.
     pub fn begin(&mut self, last: EventId, scene: Scene<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);

@@ -79,6 +79,31 @@ impl Network {
         id
     }
 
+    /// Opens a connection for a real client, which can have any number of connections to one broker.
+    pub(crate) fn connect_external(
+        &mut self,
+        scheduler: &mut Scheduler,
+        opener: NodeId,
+        to: NodeId,
+        at: Time,
+    ) -> ConnectionId {
+        let id = self.connections.open(opener, to, Channel::Data);
+        self.notify_connected(id);
+        self.transmit(scheduler, id, Direction::Forward, Packet::Syn, at, Verdict::Send);
+        id
+    }
+
+    /// Closes a real client's end of a connection. The client no longer waits for any response.
+    pub(crate) fn close_external(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
+        let Some(connection) = self.connections.get(id) else { return };
+        connection.opener_end = OpenerEnd::Closed;
+        connection.outstanding.clear();
+        if !connection.broken {
+            self.transmit(scheduler, id, Direction::Forward, Packet::Close, at, Verdict::Send);
+        }
+        self.connections.reap(id);
+    }
+
     /// Returns the connection that the node `opener` has open, or is opening, to the node `to` for the given purpose
     /// ([`Channel`]).
     #[inline]

@@ -219,6 +219,31 @@ impl Links {
         }
     }
 
+    /// Adds the links of the new node `node`, as copies of the links of `like`.
+    pub(crate) fn add_node(&mut self, node: NodeId, like: NodeId) {
+        // The tables are squares, so they grow in large steps.
+        if usize::from(node.0) >= self.nodes {
+            let (old, new) = (self.nodes, (self.nodes + 1).next_power_of_two());
+            let old_index = |index: usize| match (index / new, index % new) {
+                (from, to) if from < old && to < old => from * old + to,
+                // Unused entries are copies of node 0's link to itself, which is never cut.
+                _ => 0,
+            };
+            self.shapes = Arc::new((0..new * new).map(|index| self.shapes[old_index(index)]).collect());
+            self.queues =
+                (0..new * new).filter_map(|index| self.queues.get(old_index(index)).copied()).collect();
+            self.nodes = new;
+        }
+        for other in (0..node.0).map(NodeId) {
+            *self.shape_mut(node, other) = self.shapes[self.index(like, other)];
+            *self.shape_mut(other, node) = self.shapes[self.index(other, like)];
+        }
+        let own = |end: NodeId| if end == like { node } else { end };
+        let of_like = self.watched.iter().filter(|(_, from, to)| [*from, *to].contains(&like));
+        let copies: Vec<_> = of_like.map(|(watch, from, to)| (*watch, own(*from), own(*to))).collect();
+        self.watched.extend(copies);
+    }
+
     fn shape_mut(&mut self, from: NodeId, to: NodeId) -> &mut Shape {
         let index = self.index(from, to);
         &mut Arc::make_mut(&mut self.shapes)[index]

@@ -131,6 +131,12 @@ impl Network {
         }
     }
 
+    /// Adds the new node `node`, whose links are copies of the links of `like`.
+    pub(crate) fn add_node(&mut self, node: NodeId, like: NodeId) {
+        self.channels.push(Vec::new());
+        self.links.add_node(node, like);
+    }
+
     /// Returns the number of connections, including half-open ones.
     pub fn connection_count(&self) -> usize {
         self.connections.count()

@@ -19,6 +19,8 @@ pub struct MessageRules {
     /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
     /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
     pub(crate) controllers: Vec<NodeId>,
+    /// The node that stands for all real clients in a filter. All later nodes are real clients.
+    pub(crate) all_clients: Option<NodeId>,
 }
 
 #[derive(Clone)]
@@ -92,7 +94,9 @@ impl MessageRules {
             }
             wanted.side == side
                 && (wanted.api.is_none() || wanted.api == api)
-                && wanted.from.is_none_or(|from| from == opener)
+                && wanted
+                    .from
+                    .is_none_or(|from| from == opener || Some(from) == self.all_clients && opener > from)
                 && wanted.to.is_none_or(|to| to == acceptor)
                 && wanted.count.is_none_or(|count| rule.taken < count)
         };

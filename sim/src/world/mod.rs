@@ -1,6 +1,7 @@
 //! The cluster under test: its nodes, disks, network and clocks, and the faults that can be injected into them.
 
 pub mod control_plane;
+pub(crate) mod external_traffic;
 pub mod facts;
 pub mod faults;
 mod log_dirs;
@@ -142,7 +143,12 @@ impl World {
         let apart = |index: &usize| matches!(spec.nodes[*index].kind, NodeKind::Controller(..));
         network.rules.controllers = (0..count).filter(apart).map(|index| NodeId(index as u16)).collect();
         World {
-            nodes: Nodes { slots, now: Time::ZERO, agreed: quorum.map(|_| Arc::default()) },
+            nodes: Nodes {
+                slots,
+                now: Time::ZERO,
+                agreed: quorum.map(|_| Arc::default()),
+                all_clients: None,
+            },
             checks: if options.check { Checks::new(spec, &[]) } else { Checks::none(spec) },
             recorder: Recorder::new(options.record),
             metrics: Metrics::default(),

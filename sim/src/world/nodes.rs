@@ -136,6 +136,25 @@ pub struct NodeSlot {
     pub process: Arc<Process>,
 }
 
+/// The name of the node that stands for all real clients of `trial serve`.
+pub(crate) const ALL_CLIENTS: &str = "clients";
+
+/// The beginning of the name of a real client's node. Its `client.id` follows.
+pub(crate) const CLIENT_PREFIX: &str = "client:";
+
+/// Returns the name of a real client's node. The name is printed, so it has at most 100 characters of the `client.id`,
+/// with `_` for each unusual one.
+pub(crate) fn client_node_name(client_id: &str) -> String {
+    let printed =
+        |letter: char| if letter.is_ascii_alphanumeric() || ".-:/@".contains(letter) { letter } else { '_' };
+    CLIENT_PREFIX.chars().chain(client_id.chars().take(100).map(printed)).collect()
+}
+
+/// Returns whether a node name means one real client or all of them.
+pub(crate) fn is_external_name(name: &str) -> bool {
+    name == ALL_CLIENTS || name.starts_with(CLIENT_PREFIX)
+}
+
 /// All nodes, by `NodeId`.
 #[derive(Clone, Default)]
 pub struct Nodes {
@@ -145,9 +164,23 @@ pub struct Nodes {
     pub now: Time,
     /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
     pub(crate) agreed: Option<Arc<Agreed>>,
+    /// In `trial serve`, the node that stands for all real clients. All later nodes are real clients.
+    pub(crate) all_clients: Option<NodeId>,
 }
 
 impl Nodes {
+    /// Returns whether a node is a real client of `trial serve`.
+    #[inline]
+    pub(crate) fn is_external(&self, node: NodeId) -> bool {
+        self.all_clients.is_some_and(|first| node >= first)
+    }
+
+    /// Returns the node that stands for all real clients, and then the node of each.
+    pub(crate) fn external(&self) -> impl Iterator<Item = NodeId> + use<> {
+        let end = self.slots.len() as u16;
+        (self.all_clients.map_or(end, |first| first.0)..end).map(NodeId)
+    }
+
     /// Returns the name, status and process of a node.
     pub fn slot(&self, node: NodeId) -> &NodeSlot {
         &self.slots[usize::from(node.0)]

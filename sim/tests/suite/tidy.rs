@@ -178,9 +178,9 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["outages"],
     &["metrics"],
     &["moments"],
-    // These four `kernel` modules run the whole simulated cluster, as `world` does, and need the same imports. They
+    // These `kernel` modules run the whole simulated cluster, as `world` does, and need the same imports. They
     // are therefore in the architectural layer of `world`, above the rest of `kernel`.
-    &["world", "kernel/described", "kernel/effects", "kernel/step", "kernel/under_way"],
+    &["world", "kernel/described", "kernel/effects", "kernel/external", "kernel/step", "kernel/under_way"],
     &["figures", "metrics/report"],
     &["scenario", "limits"],
     &["recording"],
@@ -195,6 +195,8 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["inspect"],
     &["follow"],
     &["perf"],
+    &["session"],
+    &["serve"],
     &["cli"],
     &["library"],
     &["lib", "main"],

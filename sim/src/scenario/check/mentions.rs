@@ -7,6 +7,7 @@ use crate::scenario::run::transforms::RESULT;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::Sentence;
 use crate::scenario::words::{Destination, Many, Partition, Role};
+use crate::world::nodes::is_external_name;
 use kafka::ids::TopicPartition;
 
 /// The kinds of nodes that are valid targets for a step or condition in a scenario file.
@@ -104,6 +105,14 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         Role::Leader(of) | Role::Follower(of, _) => return partition_at(names, *of, path),
         Role::Node(name) => name.as_str(),
     };
+    if is_external_name(name) {
+        let problem =
+            Problem::new(format!("`{name}` means real clients, which only network faults can name"));
+        return Err((
+            path.clone(),
+            problem.help("use `cut`, `slow_link`, `reset`, `hold`, `delay` or `drop`"),
+        ));
+    }
     if name.starts_with("broker-") {
         return broker_at(names, name, path);
     }
@@ -197,4 +206,12 @@ pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
         return Ok(());
     }
     Err((path.clone(), Problem::new("the slowdown factor must be between 1 (normal speed) and 1000000")))
+}
+
+/// Checks one end of a link or of a message: any node, or real clients of `trial serve`.
+pub(in crate::scenario) fn link_end(names: &Names, end: &Role, path: &Path) -> Result<(), Found> {
+    match end {
+        Role::Node(name) if is_external_name(name) => Ok(()),
+        _ => role(names, end, NodeKinds::Nodes, path),
+    }
 }

@@ -12,6 +12,7 @@ pub(in crate::scenario) mod mentions;
 pub mod names;
 mod notes;
 pub mod order;
+pub(in crate::scenario) mod posted;
 pub mod settings;
 pub(in crate::scenario) mod size;
 pub(in crate::scenario) mod steps;

@@ -24,7 +24,7 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
         let path = path.index(index);
         if in_trigger && step.kind() == Kind::Time {
             let problem = Problem::new(
-                "`run_for` and `run_until` are not allowed in `when`: all steps in its `do` list \
+                "`run_for`, `run_until` and `skip` are not allowed in `when`: all steps in its `do` list \
                      run at the same instant",
             );
             return Err((path, problem.help("put the steps that advance time after the `when` step")));

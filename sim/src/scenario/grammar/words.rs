@@ -6,6 +6,7 @@
 
 use crate::limits::LONGEST_JUMP;
 use crate::scenario::text::spelling::any_case;
+use crate::world::nodes::{ALL_CLIENTS, CLIENT_PREFIX, client_node_name};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -293,10 +294,11 @@ from_text!(Role, "a node such as \"broker-1\" or a role such as \"leader of orde
     "type": "string",
     "description": "A node, given by its name (broker-1, zookeeper, producer-1) or by its current role: controller, \
                     leader of orders-0, follower of orders-0, or other follower of orders-0 (the second \
-                    running follower).",
+                    running follower). In network faults of trial serve, client:ID is the real client with that \
+                    client.id, and clients is all of them.",
     "pattern": format!(
-        "^([a-zA-Z]+-[0-9]+|{}|({}) .+-[0-9]+)$",
-        any_case("zookeeper|operator|controller"),
+        "^([a-zA-Z]+-[0-9]+|client:.*|{}|({}) .+-[0-9]+)$",
+        any_case("zookeeper|operator|controller|clients"),
         any_case("leader of|follower of|other follower of")
     )
 });
@@ -305,6 +307,9 @@ impl Role {
     /// Parses a node name, or a role such as `leader of orders-0`.
     pub fn parse(text: &str) -> Result<Role, String> {
         let lower = text.to_ascii_lowercase();
+        if lower.starts_with(CLIENT_PREFIX) {
+            return Ok(Role::Node(client_node_name(&text[CLIENT_PREFIX.len()..])));
+        }
         if let Some((part, of)) = lower.split_once(" of ") {
             // Take the partition from the original text, not the lowercase copy: topic names are case-sensitive.
             let partition = Partition::parse(&text[text.len() - of.len()..])?.0;
@@ -326,7 +331,7 @@ impl Role {
         if lower == "controller" {
             return Ok(Role::Controller);
         }
-        let is_node = matches!(lower.as_str(), "zookeeper" | "operator")
+        let is_node = matches!(lower.as_str(), "zookeeper" | "operator" | ALL_CLIENTS)
             || lower.split_once('-').is_some_and(|(kind, number)| {
                 !kind.is_empty()
                     && kind.bytes().all(|byte| byte.is_ascii_lowercase())

@@ -98,7 +98,8 @@ impl Runner<'_> {
     /// Returns the node of the client that performs the scenario step `at`, such as the producer for a step that sends
     /// records. Returns `None` if there is no such node.
     pub fn doer(&self, at: &At<'_>) -> Option<NodeId> {
-        self.world.nodes.find(self.ready.names.doers.of(&at.argument))
+        let names = self.live.as_ref().map_or(&self.ready.names, |live| &live.names);
+        self.world.nodes.find(names.doers.of(&at.argument))
     }
 
     /// Returns the node of the client that executes the step. Fails if the client is down.

@@ -186,7 +186,7 @@ impl Fork {
 
     /// Creates a `Runner`, which executes scenario steps, from this snapshot of an earlier run. The runner continues
     /// where the snapshot was taken.
-    fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
+    pub(super) fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
         let Fork { waits_until, quiet, quiet_since, violations_recorded, .. } = *self;
         let fork = self.clone();
@@ -221,6 +221,7 @@ impl Fork {
             waits_until,
             keep: Keep::Nothing,
             forks: Vec::new(),
+            live: None,
         }
     }
 }
@@ -281,7 +282,11 @@ impl Runner<'_> {
     }
 
     fn take(&mut self) {
-        self.forks.push(Fork {
+        self.forks.push(self.fork());
+    }
+
+    pub(super) fn fork(&self) -> Fork {
+        Fork {
             step: self.at_step,
             world: self.world.clone(),
             waits_until: self.waits_until,
@@ -298,6 +303,6 @@ impl Runner<'_> {
             violations_recorded: self.violations_recorded,
             skipped: self.skipped.clone(),
             unmet: self.unmet.clone(),
-        });
+        }
     }
 }

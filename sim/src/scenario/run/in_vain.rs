@@ -31,7 +31,7 @@ use kafka::time::Time;
 type StepLocation = (Path, &'static str);
 
 /// Tracks whether the scenario steps executed so far have had an effect.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
@@ -48,6 +48,7 @@ pub(in crate::scenario) struct InVain {
 }
 
 /// A scenario step that was executed, but whose effect on the run has not been observed yet.
+#[derive(Clone)]
 struct Open {
     path: Path,
     verb: &'static str,
@@ -111,6 +112,7 @@ impl Needs {
 }
 
 /// A scenario step that had no effect.
+#[derive(Clone)]
 struct Miss {
     path: Path,
     what: String,

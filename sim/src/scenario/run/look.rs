@@ -125,6 +125,8 @@ impl<'a> Look<'a> {
                         "this run uses ZooKeeper, so it has no separate controller nodes: one of the \
                          brokers is the controller",
                     ),
+                    false if crate::world::nodes::is_external_name(name) => problem
+                        .help("real clients exist only in `trial serve`, which tells 500 client ids apart"),
                     false => problem,
                 }
             }),

@@ -29,6 +29,7 @@ mod groups;
 mod in_vain;
 pub(crate) mod internal_topics;
 pub(in crate::scenario) mod key_readers;
+pub(crate) mod live;
 pub(crate) mod look;
 mod operate;
 mod outcome;
@@ -328,11 +329,22 @@ pub(in crate::scenario) struct Runner<'a> {
     /// Selects when the run saves snapshots of its state, from which it can be resumed later.
     keep: Keep,
     forks: Vec<Fork>,
+    /// The source of events and of further steps, in `trial serve`.
+    live: Option<live::Live<'a>>,
 }
 
 impl<'a> Runner<'a> {
     fn new(ready: &'a ValidScenario, era: &'a Era, seed: u64, record: bool) -> Runner<'a> {
-        let plan = plan(ready, era);
+        Runner::of_plan(ready, era, seed, record, &plan(ready, era))
+    }
+
+    fn of_plan(
+        ready: &'a ValidScenario,
+        era: &'a Era,
+        seed: u64,
+        record: bool,
+        plan: &plan::Plan,
+    ) -> Runner<'a> {
         let options = RunOptions { seed, record, check: true };
         let mut world = World::new(&plan.spec, &options);
         let in_force = &ready.scenario().in_force;
@@ -385,6 +397,7 @@ impl<'a> Runner<'a> {
             waits_until: None,
             keep: Keep::Nothing,
             forks: Vec::new(),
+            live: None,
         }
     }
 
@@ -541,7 +554,12 @@ impl<'a> Runner<'a> {
             }
             let traffic = self.traffic.next().unwrap_or(Time::NEVER);
             let due = self.triggers.next_due();
-            if self.world.step_unfollowed(until.min(traffic).min(due)).is_some() {
+            let limit = until.min(traffic).min(due);
+            let has_stepped = match self.live {
+                None => self.world.step_unfollowed(limit).is_some(),
+                Some(_) => self.step_live(limit)?,
+            };
+            if has_stepped {
                 self.after_event()?;
                 self.check_budget(path)?;
             } else if self.world.now() >= traffic {
@@ -613,6 +631,9 @@ impl<'a> Runner<'a> {
 
     /// Returns the location of a step as `file:line:column`.
     pub fn place(&self, path: &Path) -> String {
+        if let Some(place) = live::place_of_posted(path) {
+            return place;
+        }
         let parsed = &self.ready.parsed;
         let (line, column) = parsed.source.line_and_column(parsed.positions.find(path).start);
         format!("{}:{line}:{column}", parsed.source.name)

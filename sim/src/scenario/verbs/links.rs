@@ -2,7 +2,7 @@
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, EffectContext};
-use crate::scenario::check::mentions::{NodeKinds, role};
+use crate::scenario::check::mentions::link_end;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
@@ -10,6 +10,7 @@ use crate::scenario::source::{Found, Path};
 use crate::scenario::step::Step;
 use crate::scenario::text::strict::objects;
 use crate::scenario::words::{Many, Role, Span};
+use crate::world::nodes::{ALL_CLIENTS, CLIENT_PREFIX};
 use kafka::ids::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -74,7 +75,7 @@ objects!(Cut, Link, Between, SlowLink);
 fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) -> Result<(), Found> {
     for (key, many) in [("from", from), ("to", to)] {
         for (index, end) in many.0.iter().enumerate() {
-            role(names, end, NodeKinds::Nodes, &path.key(key).index(index))?;
+            link_end(names, end, &path.key(key).index(index))?;
         }
     }
     Ok(())
@@ -95,7 +96,11 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
             expand_role(run, role).into_iter().map(move |role| run.find(&role, &path))
         });
         let found: Vec<(NodeId, String)> = found.collect::<Result<_, _>>()?;
-        Ok(found.into_iter().unzip())
+        let (nodes, mut names): (_, Vec<String>) = found.into_iter().unzip();
+        if names.iter().any(|name| name == ALL_CLIENTS) {
+            names.retain(|name| !name.starts_with(CLIENT_PREFIX));
+        }
+        Ok((nodes, names))
     };
     let (sources, from) = side(from, at.argument.key("from"))?;
     let (targets, mut to) = side(to, at.argument.key("to"))?;
@@ -113,12 +118,15 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
 }
 
 /// Expands a node name from the `from` or `to` key of a network fault step. A KRaft cluster has no ZooKeeper, so there
-/// the name `zookeeper` expands to all controllers. Any other name is returned unchanged.
+/// the name `zookeeper` expands to all controllers. `clients` expands to all real clients. Any other name is returned unchanged.
 fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {
         Role::Node(name) if name == "zookeeper" && !nodes.has_zookeeper() => {
             nodes.controllers().map(|(_, name)| Role::Node(name.to_owned())).collect()
+        }
+        Role::Node(name) if name == ALL_CLIENTS && nodes.all_clients.is_some() => {
+            nodes.external().map(|node| Role::Node(nodes.name(node).to_owned())).collect()
         }
         role => vec![role.clone()],
     }
@@ -255,17 +263,29 @@ impl Verb<Link> for verb::Heal {
     }
 }
 
+impl Between {
+    /// Returns the pairs of nodes that the step's two nodes mean. One of them can stand for all real clients.
+    fn pairs(
+        run: &Runner<'_>,
+        (one, other): (NodeId, NodeId),
+    ) -> impl Iterator<Item = (NodeId, NodeId)> + use<> {
+        let nodes = &run.world.nodes;
+        let (one, other) = if Some(other) == nodes.all_clients { (other, one) } else { (one, other) };
+        let ones = if Some(one) == nodes.all_clients { nodes.external().collect() } else { vec![one] };
+        ones.into_iter().map(move |one| (one, other))
+    }
+}
+
 impl Verb<Between> for verb::Reset {
     fn check(reset: &Between, names: &Names, path: &Path) -> Result<(), Found> {
         let mut ends = reset.between.iter().enumerate();
-        ends.try_for_each(|(index, end)| {
-            role(names, end, NodeKinds::Nodes, &path.key("between").index(index))
-        })
+        ends.try_for_each(|(index, end)| link_end(names, end, &path.key("between").index(index)))
     }
 
     fn idle(reset: &Between, run: &Runner<'_>) -> Option<String> {
         let (one, other) = (run.who(&reset.between[0])?, run.who(&reset.between[1])?);
-        let connected = run.world.kernel.network.are_connected(one, other);
+        let connected = Between::pairs(run, (one, other))
+            .any(|(one, other)| run.world.kernel.network.are_connected(one, other));
         (!connected).then(|| "the two nodes have no open connection".to_owned())
     }
 
@@ -274,7 +294,7 @@ impl Verb<Between> for verb::Reset {
         let (one, first) = run.find(&reset.between[0], &path.index(0))?;
         let (other, second) = run.find(&reset.between[1], &path.index(1))?;
         run.heading(&format!("reset the connections between {first} and {second}"));
-        run.world.reset_connections(one, other);
+        Between::pairs(run, (one, other)).for_each(|(one, other)| run.world.reset_connections(one, other));
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, EffectContext};
-use crate::scenario::check::mentions::{NodeKinds, role};
+use crate::scenario::check::mentions::link_end;
 use crate::scenario::eras::has_quorum;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -103,7 +103,7 @@ impl Messages {
         }
         let ends = [("from", &self.from), ("to", &self.to)].into_iter();
         let mut given = ends.filter_map(|(key, end)| Some((key, end.as_ref()?)));
-        given.try_for_each(|(key, end)| role(names, end, NodeKinds::Nodes, &path.key(key)))
+        given.try_for_each(|(key, end)| link_end(names, end, &path.key(key)))
     }
 
     /// Checks that at least one of the scenario's Kafka releases has the API that this message filter names.

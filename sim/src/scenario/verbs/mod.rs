@@ -22,6 +22,7 @@ pub(in crate::scenario) mod operators;
 mod processes;
 pub(in crate::scenario) mod quorum;
 mod records;
+mod skip;
 mod throttles;
 pub(in crate::scenario) mod time;
 mod transaction_tools;
@@ -45,7 +46,8 @@ use std::borrow::Cow;
 // The argument types of the scenario steps.
 pub use {
     admin::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*,
-    machines::*, messages::*, operators::*, quorum::*, records::*, throttles::*, time::*, transactions::*,
+    machines::*, messages::*, operators::*, quorum::*, records::*, skip::*, throttles::*, time::*,
+    transactions::*,
 };
 
 /// The kind of action that a scenario step performs.
@@ -548,5 +550,9 @@ verbs! {
         /// Sets or removes the quotas of the client id `client_id`, or the default quotas of all client ids. Each
         /// broker enforces a quota separately.
         SetQuota(SetQuota) = "set_quota", Operator;
+        /// In `trial serve`, lets a duration pass at once instead of in real time. The group members of real clients
+        /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
+        /// the step is the same as `run_for`.
+        Skip(Skip) = "skip", Time;
     }
 }

@@ -208,19 +208,33 @@ impl Verb<RunUntil> for verb::RunUntil {
     }
 
     fn act(until: &RunUntil, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let within = until.within.map_or(PATIENCE, |span| span.0);
-        let condition = &until.condition;
-        let words: Vec<String> = condition.in_era(run.era).iter().map(Condition::to_string).collect();
-        let began = run.world.now();
-        let already = if run.watch_since(began).holds(condition) { " (already true)" } else { "" };
-        run.heading(&format!("until {}{already}", words.join(" and ")));
+        let (began, within) = (run.world.now(), until.begin(run));
         let deadline = run.wait(within);
-        if run.advance(deadline, at.step, &|run| run.watch_since(began).holds(condition))? {
-            return Ok(());
+        match run.advance(deadline, at.step, &|run| run.watch_since(began).holds(&until.condition))? {
+            true => Ok(()),
+            false => Err(until.timed_out(run, at.step)),
         }
-        let timeout = Span(within);
+    }
+}
+
+impl RunUntil {
+    fn timeout(&self) -> Micros {
+        self.within.map_or(PATIENCE, |span| span.0)
+    }
+
+    /// Adds the step's heading to the story, and returns the longest time that the step waits.
+    pub(in crate::scenario) fn begin(&self, run: &mut Runner<'_>) -> Micros {
+        let words: Vec<String> = self.condition.in_era(run.era).iter().map(Condition::to_string).collect();
+        let holds = run.watch_since(run.world.now()).holds(&self.condition);
+        run.heading(&format!("until {}{}", words.join(" and "), if holds { " (already true)" } else { "" }));
+        self.timeout()
+    }
+
+    /// Returns the error of the step at `path` when its condition was not met in time.
+    pub(in crate::scenario) fn timed_out(&self, run: &Runner<'_>, path: &Path) -> Stop {
+        let (timeout, condition) = (Span(self.timeout()), &self.condition);
         let what = format!("condition not met within {timeout} of virtual time: {condition}");
-        Err(run.unmet(what, std::slice::from_ref(condition), at.step))
+        run.unmet(what, std::slice::from_ref(condition), path)
     }
 }
 

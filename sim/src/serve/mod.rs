@@ -1,0 +1,248 @@
+//! `trial serve`: runs a session in real time, on real sockets.
+//!
+//! One thread does all I/O with tokio: the brokers' ports (`ports`, `connection`), the control API (`control`), signals
+//! and the user's command. It sends [`Message`]s to the calling thread, which owns the cluster (`server`) and lets
+//! virtual time follow the wall clock (`pace`).
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the server runs in real time")]
+
+mod access;
+mod connection;
+mod control;
+mod pace;
+mod ports;
+mod server;
+
+use crate::scenario::problem::Problem;
+use crate::session::{self, Setup, Snapshot};
+use access::Access;
+use bytes::Bytes;
+use kafka::ids::BrokerId;
+use server::{End, Notice, Server};
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::net::{IpAddr, SocketAddr};
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::sync::mpsc::{self, Sender};
+use std::time::{SystemTime, UNIX_EPOCH};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::{oneshot, watch};
+
+/// Where the server listens, and what it runs.
+pub(crate) struct Options {
+    pub listen: IpAddr,
+    /// The port of the first broker. The other brokers and the control API follow. `None` means any free ports.
+    pub port: Option<u16>,
+    /// The host that brokers advertise, and the port of the first broker if it differs from the real one.
+    pub advertise: Option<(String, Option<u16>)>,
+    /// The bearer token that the control API requires.
+    pub token: Option<String>,
+    /// The resident memory, in bytes, at which new records and partitions are refused.
+    pub memory: u64,
+    /// The user's command and its arguments. If there is one, the server ends when it does.
+    pub command: Vec<OsString>,
+}
+
+/// What the server tells its caller.
+pub(crate) enum Event<'a> {
+    /// The first cluster is up.
+    Ready {
+        bootstrap: &'a str,
+        control: &'a str,
+    },
+    Warning(String),
+    /// A cluster has ended, because of a reset or because the server stops.
+    Ended {
+        snapshot: &'a Snapshot,
+        is_reset: bool,
+    },
+}
+
+/// What the I/O thread tells the thread of the cluster.
+enum Message {
+    /// A client has connected. The connection is closed when `responses` is dropped.
+    Opened {
+        connection: u64,
+        broker: BrokerId,
+        responses: UnboundedSender<Vec<Bytes>>,
+    },
+    Frame {
+        connection: u64,
+        frame: Bytes,
+    },
+    /// A connection has ended, with the reason if the server refused what the client sent.
+    Closed {
+        connection: u64,
+        refusal: Option<String>,
+    },
+    Control(control::Call, oneshot::Sender<control::Answer>),
+    /// The user's command has ended, or could not be started.
+    CommandEnded(std::io::Result<ExitStatus>),
+    /// The process has received SIGINT or SIGTERM.
+    Signal,
+}
+
+/// Why the server has stopped.
+pub(crate) enum Stopped {
+    Signal,
+    Command(ExitStatus),
+}
+
+/// Serves the cluster of `setup`, whose `brokers` get their addresses here, until a signal arrives or the command ends.
+///
+/// # Errors
+/// If a port cannot be bound, or the cluster or the command does not start.
+pub(crate) fn serve(
+    mut setup: Setup,
+    brokers: &[BrokerId],
+    options: &Options,
+    tell: &mut dyn FnMut(Event<'_>),
+) -> Result<Stopped, Problem> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
+    let (sender, messages) = mpsc::channel();
+    let Listening { ports, bootstrap, control } =
+        listen(&mut setup, brokers, options, runtime.handle(), &sender)?;
+    let (stop, stopped) = oneshot::channel::<()>();
+    let handle = runtime.handle().clone();
+    // The end of the runtime closes all sockets, and kills the command if it is still running.
+    let io = std::thread::spawn(move || runtime.block_on(stopped));
+    let mut reset = None;
+    let outcome = loop {
+        let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        setup.start_millis = since_1970.as_millis() as i64;
+        let mut notify = |notice| match notice {
+            Notice::Warning(warning) => tell(Event::Warning(warning)),
+            Notice::Up => match reset.take() {
+                Some(caller) => control::Answer::done(&[]).send(caller),
+                None => {
+                    tell(Event::Ready { bootstrap: &bootstrap, control: &control });
+                    if let Some(command) = command(options, &bootstrap, &control) {
+                        handle.spawn(run_command(command, sender.clone()));
+                    }
+                }
+            },
+        };
+        let mut server = Server::new(&messages, &ports, options.memory, &mut notify);
+        let snapshot = session::run(&setup, &|_| (), &mut server);
+        let end = server.finish();
+        match &snapshot {
+            Ok(snapshot) => tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))) }),
+            Err(problem) => break Err(problem.clone()),
+        }
+        match end {
+            Some(End::Reset(caller)) => reset = Some(caller),
+            Some(End::Command(Ok(status))) => break Ok(Stopped::Command(status)),
+            Some(End::Command(Err(error))) => {
+                let program = options.command[0].display();
+                break Err(Problem::new(format!("the command `{program}` cannot be started: {error}")));
+            }
+            Some(End::Signal) | None => break Ok(Stopped::Signal),
+        }
+    };
+    drop(stop);
+    io.join().ok();
+    outcome
+}
+
+struct Listening {
+    /// Sets whether each broker's port accepts connections.
+    ports: BTreeMap<BrokerId, watch::Sender<bool>>,
+    bootstrap: String,
+    control: String,
+}
+
+/// Binds all ports, adds their tasks to the runtime, and puts the advertised addresses into `setup`.
+fn listen(
+    setup: &mut Setup,
+    brokers: &[BrokerId],
+    options: &Options,
+    runtime: &Handle,
+    sender: &Sender<Message>,
+) -> Result<Listening, Problem> {
+    let _entered = runtime.enter();
+    let nth = |first: u16, index: usize| {
+        let too_high = || Problem::new(format!("the ports from {first} on do not all fit below 65536"));
+        u16::try_from(usize::from(first) + index).map_err(|_| too_high())
+    };
+    let bind = |index: usize| {
+        let address = SocketAddr::new(options.listen, options.port.map_or(Ok(0), |first| nth(first, index))?);
+        let bound = ports::listen(address).and_then(|listener| Ok((listener.local_addr()?, listener)));
+        bound.map_err(|error| {
+            Problem::new(format!("cannot listen on {address}: {error}"))
+                .help("choose another `--port` or `--listen`")
+        })
+    };
+    let (host, first_port) = options.advertise.clone().unwrap_or((options.listen.to_string(), None));
+    let with_port = |host: &str, port: u16| {
+        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+    };
+    let (mut switches, mut bootstrap, limits) =
+        (BTreeMap::new(), Vec::new(), Arc::new(connection::Limits::default()));
+    for (index, broker) in brokers.iter().enumerate() {
+        let (address, listener) = bind(index)?;
+        let port = first_port.map_or(Ok(address.port()), |first| nth(first, index))?;
+        setup.addresses.insert(*broker, (host.as_str().into(), port));
+        bootstrap.push(with_port(&host, port));
+        let (switch, accepts) = watch::channel(true);
+        switches.insert(*broker, switch);
+        let port = connection::Port {
+            broker: *broker,
+            accepts,
+            limits: Arc::clone(&limits),
+            cluster: sender.clone(),
+        };
+        runtime.spawn(ports::serve(listener, address, port));
+    }
+    let (address, listener) = bind(brokers.len())?;
+    let access = Access { advertised: host.clone(), token: options.token.clone() };
+    runtime.spawn(control::serve(listener, Arc::new(access), sender.clone()));
+    let signal = signal().map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
+    let sender = sender.clone();
+    runtime.spawn(async move {
+        signal.await;
+        sender.send(Message::Signal).ok();
+    });
+    let own_host = if options.listen.is_unspecified() { host } else { options.listen.to_string() };
+    let control = format!("http://{}", with_port(&own_host, address.port()));
+    Ok(Listening { ports: switches, bootstrap: bootstrap.join(","), control })
+}
+
+/// Installs the handlers of SIGINT and SIGTERM, and returns a future that waits for either.
+#[cfg(unix)]
+fn signal() -> std::io::Result<impl Future<Output = ()> + use<>> {
+    use tokio::signal::unix::{SignalKind, signal};
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    Ok(async move {
+        tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {} }
+    })
+}
+
+/// Installs the handler of Ctrl-C, and returns a future that waits for it.
+#[cfg(windows)]
+fn signal() -> std::io::Result<impl Future<Output = ()> + use<>> {
+    let mut interrupt = tokio::signal::windows::ctrl_c()?;
+    Ok(async move {
+        interrupt.recv().await;
+    })
+}
+
+/// Returns the user's command, with the server's addresses in its environment.
+fn command(options: &Options, bootstrap: &str, control: &str) -> Option<tokio::process::Command> {
+    let (program, arguments) = options.command.split_first()?;
+    let mut command = tokio::process::Command::new(program);
+    command.args(arguments).kill_on_drop(true);
+    command.envs([
+        ("BOOTSTRAP_SERVERS", bootstrap),
+        ("KAFKA_BOOTSTRAP_SERVERS", bootstrap),
+        ("TRIAL_CONTROL", control),
+    ]);
+    command.envs(options.token.iter().map(|token| ("TRIAL_TOKEN", token)));
+    Some(command)
+}
+
+async fn run_command(mut command: tokio::process::Command, cluster: Sender<Message>) {
+    cluster.send(Message::CommandEnded(command.status().await)).ok();
+}

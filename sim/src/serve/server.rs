@@ -1,0 +1,258 @@
+//! The thread of the cluster: gives one session the messages of the I/O thread as inputs, at the pace of the wall clock,
+//! and passes its outputs on.
+
+use super::Message;
+use super::control::{Answer, Call, Query};
+use super::pace::Pace;
+use crate::scenario::report;
+use crate::scenario::validate::ValidScenario;
+use crate::session::verdict::Verdict;
+use crate::session::{Input, Inspection, ListError, Next, Output, Outside, Snapshot, state};
+use crate::trace::Zoom;
+use bytes::Bytes;
+use hyper::StatusCode;
+use kafka::ids::BrokerId;
+use kafka::time::Time;
+use std::collections::BTreeMap;
+use std::process::ExitStatus;
+use std::sync::mpsc::Receiver;
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::{oneshot, watch};
+
+/// The time between two measurements of the process's memory.
+const MEMORY_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The most refused frames of one cluster that are reported.
+const MOST_WARNINGS: usize = 20;
+
+type Caller = oneshot::Sender<Answer>;
+
+/// What a [`Server`] tells its owner while the session runs.
+pub(super) enum Notice {
+    /// The cluster is up.
+    Up,
+    Warning(String),
+}
+
+/// Why a session has ended.
+pub(super) enum End {
+    /// `POST /reset`, which is answered when the next cluster is up.
+    Reset(Caller),
+    Command(std::io::Result<ExitStatus>),
+    Signal,
+}
+
+struct Connection {
+    broker: BrokerId,
+    responses: UnboundedSender<Vec<Bytes>>,
+    /// Whether the client has sent a frame, so that the session knows the connection.
+    is_used: bool,
+}
+
+pub(super) struct Server<'a> {
+    messages: &'a Receiver<Message>,
+    ports: &'a BTreeMap<BrokerId, watch::Sender<bool>>,
+    notify: &'a mut dyn FnMut(Notice),
+    /// `None` until the cluster is up.
+    pace: Option<Pace>,
+    /// The message that is handled once virtual time has reached its arrival.
+    arrived: Option<Message>,
+    connections: BTreeMap<u64, Connection>,
+    /// The callers that wait for their lists of steps.
+    lists: BTreeMap<u64, Caller>,
+    last_list: u64,
+    reporter: Option<Caller>,
+    query: Option<(Query, Caller)>,
+    memory_limit: u64,
+    memory_measured: Instant,
+    is_memory_full: bool,
+    warnings: usize,
+    end: Option<End>,
+}
+
+impl<'a> Server<'a> {
+    pub fn new(
+        messages: &'a Receiver<Message>,
+        ports: &'a BTreeMap<BrokerId, watch::Sender<bool>>,
+        memory_limit: u64,
+        notify: &'a mut dyn FnMut(Notice),
+    ) -> Server<'a> {
+        for port in ports.values() {
+            port.send_replace(true);
+        }
+        Server {
+            messages,
+            ports,
+            notify,
+            pace: None,
+            arrived: None,
+            connections: BTreeMap::new(),
+            lists: BTreeMap::new(),
+            last_list: 0,
+            reporter: None,
+            query: None,
+            memory_limit,
+            memory_measured: Instant::now(),
+            is_memory_full: false,
+            warnings: 0,
+            end: None,
+        }
+    }
+
+    /// Closes all connections, and returns why the session has ended.
+    pub fn finish(self) -> Option<End> {
+        self.end
+    }
+
+    /// Returns what the session does about a message, if anything.
+    fn on_message(&mut self, message: Message) -> Option<Next> {
+        let input = match message {
+            Message::Opened { connection, broker, responses } => {
+                if *self.ports[&broker].borrow() {
+                    self.connections.insert(connection, Connection { broker, responses, is_used: false });
+                }
+                return None;
+            }
+            Message::Frame { connection, frame } => {
+                let open = self.connections.get_mut(&connection)?;
+                open.is_used = true;
+                Input::Frame { connection, broker: open.broker, frame }
+            }
+            Message::Closed { connection, refusal } => {
+                self.warn_of(refusal);
+                self.connections.remove(&connection).filter(|closed| closed.is_used)?;
+                Input::Closed { connection }
+            }
+            Message::Control(Call::Steps(json), caller) => {
+                self.last_list += 1;
+                self.lists.insert(self.last_list, caller);
+                Input::Steps { id: self.last_list, json }
+            }
+            Message::Control(Call::Report(json), caller) => {
+                self.reporter = Some(caller);
+                Input::Report { json }
+            }
+            Message::Control(Call::Get(query), caller) => {
+                self.query = Some((query, caller));
+                return Some(Next::Inspect);
+            }
+            Message::Control(Call::Reset, caller) => return Some(self.end(End::Reset(caller))),
+            Message::CommandEnded(status) => return Some(self.end(End::Command(status))),
+            Message::Signal => return Some(self.end(End::Signal)),
+        };
+        Some(Next::Input(input))
+    }
+
+    fn end(&mut self, end: End) -> Next {
+        self.end = Some(end);
+        Next::End
+    }
+
+    /// Measures the process's memory from time to time. Returns an input if the limit was reached, or no longer is.
+    fn check_memory(&mut self) -> Option<Input> {
+        if self.memory_measured.elapsed() < MEMORY_INTERVAL {
+            return None;
+        }
+        self.memory_measured = Instant::now();
+        let (used, limit) = (memory_stats::memory_stats()?.physical_mem as u64, self.memory_limit);
+        // Requests other than writes can take memory too, so far above the limit no client is served.
+        if used > limit + limit / 4 && !self.connections.is_empty() {
+            self.warn_of(Some(format!("the server uses {} MiB, far above `--memory`", used >> 20)));
+            let (connection, _) = self.connections.pop_last()?;
+            self.memory_measured -= MEMORY_INTERVAL;
+            return Some(Input::Closed { connection });
+        }
+        let is_full = used > if self.is_memory_full { limit - limit / 10 } else { limit };
+        if is_full && !self.is_memory_full {
+            let limit = limit >> 20;
+            (self.notify)(Notice::Warning(format!(
+                "the server has reached its limit of {limit} MiB, and refuses new records and partitions. Raise \
+                 `--memory`, or shorten the topics' retention"
+            )));
+        }
+        (std::mem::replace(&mut self.is_memory_full, is_full) != is_full)
+            .then_some(Input::MemoryFull(is_full))
+    }
+
+    fn warn_of(&mut self, refusal: Option<String>) {
+        let Some(reason) = refusal.filter(|_| self.warnings < MOST_WARNINGS) else { return };
+        self.warnings += 1;
+        let last = if self.warnings == MOST_WARNINGS { " (further ones are not reported)" } else { "" };
+        (self.notify)(Notice::Warning(format!("a connection was closed: {reason}{last}")));
+    }
+}
+
+impl Outside for Server<'_> {
+    fn next(&mut self, now: Time, due: Time) -> Next {
+        if self.pace.is_none() {
+            (self.notify)(Notice::Up);
+        }
+        loop {
+            let pace = self.pace.get_or_insert_with(|| Pace::starting_at(now));
+            if let Some(slipped) = pace.adjust(now, due) {
+                return Next::Input(Input::Slipped(slipped));
+            }
+            if let Some(message) = self.arrived.take() {
+                match self.on_message(message) {
+                    Some(next) => return next,
+                    None => continue,
+                }
+            }
+            let wait = pace.wait_for(due).min(Duration::from_secs(1));
+            self.arrived = self.messages.recv_timeout(wait).ok();
+            if let Some(slipped) = pace.adjust(now, due) {
+                return Next::Input(Input::Slipped(slipped));
+            }
+            let reached = if pace.wait_for(due).is_zero() { due.max(pace.target()) } else { pace.target() };
+            return match self.check_memory() {
+                Some(input) => Next::Input(input),
+                None => Next::RunTo(reached),
+            };
+        }
+    }
+
+    fn output(&mut self, output: Output) {
+        match output {
+            Output::Response { connection, pieces } => {
+                self.connections.get(&connection).and_then(|open| open.responses.send(pieces).ok());
+            }
+            Output::Close { connection, refusal } => {
+                self.connections.remove(&connection);
+                self.warn_of(refusal);
+            }
+            Output::Listening { broker, accepts } => {
+                self.ports[&broker].send_replace(accepts);
+                self.connections.retain(|_, open| accepts || open.is_used || open.broker != broker);
+            }
+            Output::StepsDone { id, outcome } => {
+                let answer = match outcome {
+                    Ok(warnings) => Answer::done(&warnings),
+                    Err(ListError::Invalid(problem)) => {
+                        Answer::error(StatusCode::BAD_REQUEST, &problem.to_string())
+                    }
+                    Err(ListError::Failed(unmet)) => Answer::error(StatusCode::CONFLICT, &unmet.to_string()),
+                };
+                answer.send(self.lists.remove(&id).expect("a list of steps has a caller"));
+            }
+            Output::Reported(outcome) => {
+                let caller = self.reporter.take().expect("a report has a caller");
+                let invalid = |message: String| Answer::error(StatusCode::BAD_REQUEST, &message);
+                outcome.map_or_else(invalid, |()| Answer::done(&[])).send(caller);
+            }
+        }
+    }
+
+    fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>) {
+        let (query, caller) = self.query.take().expect("the server has asked to look at the session");
+        let answer = match query {
+            Query::State => Answer::json(&state::of(run.world())),
+            Query::Verdict => Answer::json(&Verdict::of(&Snapshot::of(ready, run))),
+            Query::Story | Query::View => Answer::of(
+                "text/plain; charset=utf-8",
+                report::story_until(ready, &run.result(), Zoom::Story, false),
+            ),
+        };
+        answer.send(caller);
+    }
+}

@@ -1,0 +1,143 @@
+//! The deterministic part of `trial serve`: a cluster that receives frames and steps from outside.
+//!
+//! A [`Setup`] and a sequence of [`Input`]s, each at its virtual time, determine a session and its hash. An [`Outside`]
+//! provides the inputs and decides how fast virtual time passes. The server does that with sockets and the wall clock.
+//!
+//! An input is applied only when no event is due at or before the current time. The session therefore does not depend
+//! on the sizes of the steps in which time has passed.
+
+mod front;
+mod heartbeats;
+pub(crate) mod state;
+pub(crate) mod verdict;
+
+pub(crate) use crate::scenario::run::live::{Inspection, ListError};
+pub(crate) use verdict::RecordId;
+
+use crate::scenario::given::Given;
+use crate::scenario::parse::parse;
+use crate::scenario::problem::Problem;
+use crate::scenario::run::RunResult;
+use crate::scenario::run::live::run_live;
+use crate::scenario::source::Source;
+use crate::scenario::validate::{ValidScenario, validate_with};
+use crate::world::World;
+use bytes::Bytes;
+use kafka::era::Era;
+use kafka::ids::BrokerId;
+use kafka::time::{Micros, Time};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use trial_wire::Address;
+
+/// Everything that determines a session besides its inputs.
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    /// The scenario with the cluster and its first steps.
+    pub scenario: Arc<Source>,
+    pub era: Era,
+    /// The settings that override those of the scenario.
+    pub set: Vec<Given>,
+    pub seed: u64,
+    /// The date at which the cluster is up, in milliseconds since 1970.
+    pub start_millis: i64,
+    /// The address that each broker advertises.
+    pub addresses: BTreeMap<BrokerId, Address>,
+    pub record_id: Option<RecordId>,
+}
+
+/// Something that reaches a session from outside.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Input {
+    /// A request frame without its size. The first frame opens the connection. No frame may follow an
+    /// [`Input::Closed`] or an [`Output::Close`] of its connection.
+    Frame { connection: u64, broker: BrokerId, frame: Bytes },
+    /// The client has closed a connection.
+    Closed { connection: u64 },
+    /// A list of scenario steps. Its outcome is an [`Output::StepsDone`] with the same id.
+    Steps { id: u64, json: String },
+    /// What an application reports about its records. Its outcome is an [`Output::Reported`].
+    Report { json: String },
+    /// Whether the process has reached its memory limit.
+    MemoryFull(bool),
+    /// The server has fallen behind the wall clock by this time, and virtual time does not catch up.
+    Slipped(Micros),
+}
+
+/// Something that a session tells the world outside.
+#[derive(Clone, Debug)]
+pub(crate) enum Output {
+    /// The response to the oldest unanswered frame of a connection, in pieces. It has no pieces for `acks=0`.
+    Response { connection: u64, pieces: Vec<Bytes> },
+    /// A connection must be closed, because of a fault, or with the reason why its frame was refused.
+    Close { connection: u64, refusal: Option<String> },
+    /// Whether a broker's port accepts connections from now on.
+    Listening { broker: BrokerId, accepts: bool },
+    /// A list of steps has ended, with warnings if it succeeded.
+    StepsDone { id: u64, outcome: Result<Vec<String>, ListError> },
+    /// An application's report was accepted, or was invalid.
+    Reported(Result<(), String>),
+}
+
+/// What a session does next.
+pub(crate) enum Next {
+    /// Handle the events up to this time.
+    RunTo(Time),
+    /// Apply this input at the current time.
+    Input(Input),
+    /// Call [`Outside::inspect`].
+    Inspect,
+    End,
+}
+
+/// The source of a session's inputs, and the receiver of its outputs.
+pub(crate) trait Outside {
+    /// Called when all events up to `now` are handled. The next event is at `due`. `now` can be later than the last
+    /// [`Next::RunTo`], because start-up and `skip` steps let time pass by themselves.
+    fn next(&mut self, now: Time, due: Time) -> Next;
+    fn output(&mut self, output: Output);
+    /// Looks at the session, which does not change it.
+    fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>);
+}
+
+/// A session as if it ended now.
+pub(crate) struct Snapshot {
+    pub ready: ValidScenario,
+    pub result: RunResult,
+}
+
+impl Snapshot {
+    pub fn of(ready: &ValidScenario, run: &Inspection<'_, '_>) -> Snapshot {
+        Snapshot { ready: ready.clone(), result: run.result() }
+    }
+}
+
+impl Setup {
+    /// Validates the scenario with the release and the settings of the session.
+    pub fn validate(&self) -> Result<ValidScenario, Problem> {
+        let ready = validate_with(parse(Arc::clone(&self.scenario))?, Some(&self.era), &[], &self.set)?;
+        // In `trial run`, `--set` excuses a step without effect. Here the settings are part of the user's cluster.
+        Ok(ValidScenario { is_changed: false, ..ready })
+    }
+}
+
+/// Runs a session until `outside` ends it. `prepare` is called on the cluster before it starts, and must not change
+/// its hash.
+///
+/// # Errors
+/// If the scenario is invalid, or its cluster does not start.
+pub(crate) fn run(
+    setup: &Setup,
+    prepare: &dyn Fn(&mut World),
+    outside: &mut dyn Outside,
+) -> Result<Snapshot, Problem> {
+    let ready = setup.validate()?;
+    let era = ready.asked.as_ref().expect("the session has a release");
+    let prepare = |world: &mut World| {
+        setup.record_id.iter().for_each(|record_id| world.set_record_id(record_id.clone()));
+        prepare(world);
+    };
+    let mut front = front::Front::new(setup, &ready, outside);
+    let result = run_live((&ready, era, setup.seed), setup.start_millis, &prepare, &mut front)?;
+    Ok(Snapshot { ready, result })
+}
