@@ -8,6 +8,7 @@
 
 mod front;
 mod heartbeats;
+pub(crate) mod journal;
 pub(crate) mod state;
 pub(crate) mod verdict;
 
