@@ -65,6 +65,8 @@ pub struct Audit {
     /// The deleted keys whose tombstone expired before a consumer or consumer group read it. That consumer or group
     /// still holds a value for the key.
     pub missed_tombstones: Vec<MissedTombstone>,
+    /// What has become of the records that a test of a real application has reported.
+    pub(crate) application: Option<super::external::ApplicationAccount>,
 }
 
 /// The final state of every produced record, as a list of [`Audited`]. The list is built when it is first used as a
@@ -317,7 +319,7 @@ impl Audit {
             }
             let life = history.lives.get(send.partition);
             let mut removed = None;
-            let account = AuditResult {
+            let mut account = AuditResult {
                 name: ghost
                     .filter(|_| send.record == RecordName::Tombstone && is_listed(send, ledger))
                     .and_then(|ghost| tombstone::name(ghost, life, send, on_disk))
@@ -365,6 +367,9 @@ impl Audit {
                 },
                 removed,
             };
+            if send.is_external() && matches!(account.fate, Fate::Lost { .. } | Fate::Torn(_)) {
+                account.name = send.name();
+            }
             // The final state of a sent record (`AuditResult`) nearly always equals that of the previous record in the
             // same partition. In that case the two records share one copy of the state, to save memory.
             match last.get(&send.partition) {
@@ -448,7 +453,9 @@ impl Disks<'_> {
             let mut decided = decided(&log);
             let named = |batch: &RecordBatch| {
                 let offset = batch.header.base_offset;
-                Some((offset, (decided.remove(&offset)?, names_in(batch))))
+                let names =
+                    || if ledger.transactions.has_named_records() { names_in(batch) } else { Vec::new() };
+                Some((offset, (decided.remove(&offset)?, names())))
             };
             log.iter().filter_map(named).collect()
         });

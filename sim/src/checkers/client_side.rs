@@ -276,7 +276,8 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     }
     let mut gone = LostBatches { history, dropped: BTreeMap::new() };
     let mut last: BTreeMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = BTreeMap::new();
-    for send in ledger.sends() {
+    // Several producers can share the `client.id` of an external client, so its batches have no common order.
+    for send in ledger.sends().filter(|send| !send.is_external()) {
         let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
         let mut tell = |kind, named, by_loss| {
             (0..send.sends() as i64)

@@ -48,6 +48,7 @@ impl Checks {
             self.reset_for_cause.topic_is_deleted(partition);
             self.end_offset_monotone.topic_is_deleted(partition);
             self.at_least_once.topic_is_deleted(partition);
+            self.external.topic_is_deleted(partition);
         }
     }
 
@@ -116,7 +117,7 @@ pub(super) fn partition_of(delivery: &Delivery) -> Option<TopicPartition> {
     }
 }
 
-fn is_of_deleted_topic(
+pub(super) fn is_of_deleted_topic(
     delivery: &Delivery,
     partition: TopicPartition,
     history: &History,

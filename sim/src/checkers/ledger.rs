@@ -9,9 +9,11 @@
 //! timestamp. With `acks=0` the producer receives no offset, so `unanswered.rs` finds the batch by its CRC.
 
 mod deprecated;
+mod external;
 
 #[allow(deprecated, reason = "the name is part of the released API")]
 pub use deprecated::FirstValue;
+pub(super) use external::{Acknowledged, FIRST_EXTERNAL};
 
 use super::Handed;
 use super::history::{Committed, CommittedLog, History, holding};
@@ -105,7 +107,10 @@ impl Send {
     /// Returns the label by which reports refer to the first sent record: its value if that is short text, and
     /// otherwise its size.
     pub fn name(&self) -> Arc<str> {
-        self.record.text()
+        match self.outcome {
+            Outcome::Acked(_, Some(offset)) if self.is_external() => format!("#{offset}").into(),
+            _ => self.record.text(),
+        }
     }
 
     /// Returns the number of `send()` calls that this `Send` stands for. It is 1, unless the simulated producer handles
@@ -166,7 +171,7 @@ impl Names {
     pub(super) fn of(&mut self, send: &Send) -> Arc<str> {
         match (&send.record, &self.sized) {
             (RecordName::Bytes(size), Some((known, name))) if size == known => Arc::clone(name),
-            (RecordName::Bytes(size), _) => Arc::clone(&self.sized.insert((*size, send.name())).1),
+            (RecordName::Bytes(size), _) => Arc::clone(&self.sized.insert((*size, send.record.text())).1),
             _ => send.name(),
         }
     }
@@ -176,6 +181,7 @@ impl Names {
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
     sends: SharedList<Send>,
+    external: external::ExternalSends,
     /// The `send()` calls that have neither been acknowledged nor failed yet.
     open: Arc<BTreeSet<SendId>>,
     /// For each partition, the longest time that a completed `send()` call waited for its acknowledgement or error. If
@@ -474,7 +480,7 @@ impl Ledger {
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
-        let gone: Vec<SendId> = self.sends.iter().filter(of_partition).map(|send| send.id).collect();
+        let gone: Vec<SendId> = self.sends().filter(of_partition).map(|send| send.id).collect();
         for send in gone {
             self.get_mut(send).expect("the send() call was just found").is_deleted = true;
         }
@@ -496,26 +502,27 @@ impl Ledger {
         self.transactions.results_are_deleted(partition.topic);
     }
 
-    fn index(&self, send: SendId) -> Option<usize> {
+    fn index(sends: &SharedList<Send>, send: SendId) -> Option<usize> {
         // `send()` calls have consecutive ids, so a call's index in the list of calls is normally its id minus the
         // first id. If some ids are missing from the list, use a binary search instead.
-        let is_it = |index: &usize| self.sends.get(*index).is_some_and(|entry| entry.id == send);
-        let near = send.0.checked_sub(self.sends.get(0)?.id.0)? as usize;
+        let is_it = |index: &usize| sends.get(*index).is_some_and(|entry| entry.id == send);
+        let near = send.0.checked_sub(sends.get(0)?.id.0)? as usize;
         if let Some(index) = Some(near).filter(is_it) {
             return Some(index);
         }
-        let index = self.sends.partition_point(|entry| entry.id < send);
-        self.sends.get(index).is_some_and(|entry| entry.id == send).then_some(index)
+        let index = sends.partition_point(|entry| entry.id < send);
+        sends.get(index).is_some_and(|entry| entry.id == send).then_some(index)
     }
 
     fn get_mut(&mut self, send: SendId) -> Option<&mut Send> {
-        let index = self.index(send)?;
-        self.sends.get_mut(index)
+        let sends = if send < FIRST_EXTERNAL { &mut self.sends } else { &mut self.external.sends };
+        sends.get_mut(Ledger::index(sends, send)?)
     }
 
     /// Returns the `send()` call with this id.
     pub fn get(&self, send: SendId) -> Option<&Send> {
-        self.sends.get(self.index(send)?)
+        let sends = if send < FIRST_EXTERNAL { &self.sends } else { &self.external.sends };
+        sends.get(Ledger::index(sends, send)?)
     }
 
     /// Returns the value of the first record of a `send()` call, if that value is short text. Reports use the value as
@@ -578,12 +585,14 @@ impl Ledger {
 
     /// Returns a copy-on-write snapshot of all recorded `send()` calls, oldest first.
     pub(super) fn all_sends(&self) -> SharedList<Send> {
-        self.sends.clone()
+        let mut all = self.sends.clone();
+        all.extend(self.external.sends.iter().cloned());
+        all
     }
 
-    /// Returns all recorded `send()` calls, oldest first.
+    /// Returns all recorded `send()` calls, oldest first. The batches of external clients come last.
     pub fn sends(&self) -> impl Iterator<Item = &Send> {
-        self.sends.iter()
+        self.sends.iter().chain(self.external.sends.iter())
     }
 
     /// Returns whether `send()` may still block, because `max.block.ms` has not passed since the application called it.

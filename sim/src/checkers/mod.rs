@@ -28,6 +28,7 @@ pub mod client_side;
 pub mod consumed;
 mod deletion;
 pub mod excuse;
+pub(crate) mod external;
 pub mod from_scratch;
 pub mod ledger;
 pub mod memory;
@@ -274,6 +275,7 @@ pub struct Checks {
     pub consumed: consumed::Consumed,
     readers: unread::Readers,
     deletions: deletion::Deletions,
+    external: Box<external::External>,
     end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
     definite_error: definite_error::DefiniteError,
     no_silent_gap: no_silent_gap::NoSilentGap,
@@ -305,6 +307,7 @@ impl Default for Checks {
             consumed: Default::default(),
             readers: Default::default(),
             deletions: Default::default(),
+            external: Box::default(),
             end_offset_monotone: Default::default(),
             definite_error: Default::default(),
             no_silent_gap: Default::default(),
@@ -635,6 +638,7 @@ impl Checks {
         stable_offset_arrives::finish(history, &mut context);
         committed_read::finish(&audit.written, &mut context);
         exactly_one_result::finish(&audit.written, history, &mut context);
+        audit.application.iter().for_each(|account| account.check(&mut context));
         self.record_violations(findings, at, event);
         if let Some(full) = &self.full {
             full.finish(self);

@@ -9,6 +9,7 @@
 //! property from scratch.
 
 mod clients;
+mod external;
 mod log_life;
 mod losses;
 mod mechanisms;

@@ -110,7 +110,7 @@ impl World {
             (open.opener, open.acceptor, !open.broken, CallId(self.kernel.events));
         open.outstanding.push_back(call);
         let event = self.begin(EventKind::Command, node, EventId::default(), connection.0);
-        let traffic = ExternalTraffic::Request { connection, call, broker, version, request: &request };
+        let traffic = ExternalTraffic::Request { connection, call, broker, request: &request };
         self.observe_external(node, event, traffic);
         let request = self.kernel.scratch.requests.pack(request);
         let packet = crate::net::Packet::Request { call, version, expects_answer: true, request };

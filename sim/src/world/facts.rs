@@ -178,14 +178,15 @@ impl Handed {
             Command::Seek(partition, _) => Some(Handed::Position(*partition)),
             Command::DeleteTopic(topic) => Some(Handed::TopicDeletion(*topic)),
             Command::Transaction(call) => Some(Handed::Transaction(call.clone())),
-            // In a DeleteRecords request, offset -1 means "up to the high watermark". Tell the correctness checkers
-            // that any record may be deleted, because the high watermark can change before the deletion.
-            Command::DeleteRecords { partition, before: Offset(-1) } => {
-                Some(Handed::Deletion(*partition, Offset(i64::MAX)))
-            }
-            Command::DeleteRecords { partition, before } => Some(Handed::Deletion(*partition, *before)),
+            Command::DeleteRecords { partition, before } => Some(Handed::deletion(*partition, *before)),
             _ => None,
         }
+    }
+
+    /// Describes a DeleteRecords request. Offset -1 means "up to the high watermark". Any record may then be deleted,
+    /// because the high watermark can change before the deletion.
+    pub(crate) fn deletion(partition: TopicPartition, before: Offset) -> Handed {
+        Handed::Deletion(partition, if before == Offset(-1) { Offset(i64::MAX) } else { before })
     }
 }
 

@@ -175,6 +175,8 @@ pub(in crate::checkers) struct GroupsSeen {
     /// The (consumer group, partition) pairs whose committed offset may have changed in the last observed change of a
     /// `__consumer_offsets` partition.
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
+    /// Whether a new coordinator has taken over a group with committed offsets.
+    pub has_moved_offsets: bool,
 }
 
 /// Returns a broker's group coordinator and that coordinator's identity (leader epoch, node and process incarnation).
@@ -194,6 +196,18 @@ fn coordinator(
 }
 
 impl GroupsSeen {
+    /// For tests: returns the state in which one group has committed one offset.
+    #[cfg(test)]
+    pub(in crate::checkers) fn with_offset(
+        group: &str,
+        partition: TopicPartition,
+        offset: Offset,
+    ) -> GroupsSeen {
+        let seen =
+            GroupSeen { committed: [(partition, (offset, Time::ZERO))].into(), ..GroupSeen::new(Time::ZERO) };
+        GroupsSeen { groups: Arc::new([(group.into(), seen)].into()), ..GroupsSeen::default() }
+    }
+
     /// Returns a broker's group coordinator if it has just taken over this partition of `__consumer_offsets`. The
     /// takeover must have happened since the checkers last observed the partition.
     pub(in crate::checkers) fn taken_over<'a>(
@@ -222,6 +236,9 @@ impl GroupsSeen {
         let before = self.coordinators.get(&partition.partition);
         let is_newest = before.is_none_or(|before| before.0 <= now.0);
         if is_newest && before != Some(&now) {
+            self.has_moved_offsets |= self.groups.iter().any(|(name, seen)| {
+                !seen.stored.is_empty() && coordinator.partition_of(name) == partition.partition
+            });
             Arc::make_mut(&mut self.coordinators).insert(partition.partition, now);
         }
         let log_end = nodes.broker(node).and_then(|broker| broker.replica(partition));

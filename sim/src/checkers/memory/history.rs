@@ -21,7 +21,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
 use kafka::zookeeper::znode::{ZnodeData, topic_path};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Describes how one simulation event changed a replica of a partition: for example its log, its role or its ISR.
@@ -75,6 +75,8 @@ pub struct History {
     /// The names of all topics that an operator has asked to delete during the run. In KRaft mode, each name maps to
     /// the id of the most recent topic with that name.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
+    /// The partitions for which an external client has requested an unclean election. `None` stands for all partitions.
+    pub(in crate::checkers) unclean_requests: BTreeSet<Option<TopicPartition>>,
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
@@ -222,7 +224,8 @@ impl History {
                     || old.isr.contains(&state.leader)
             });
             // Data loss after an unclean election is expected only if the operator allowed such elections.
-            let declared = !clean && may_be_unclean(partition, nodes);
+            let is_requested = || [None, Some(partition)].iter().any(|of| self.unclean_requests.contains(of));
+            let declared = !clean && (is_requested() || may_be_unclean(partition, nodes));
             let ghost = self.ghost_mut(partition);
             if declared {
                 ghost.unclean = Some(state.leader_epoch);

@@ -14,7 +14,7 @@ use kafka::ids::{LeaderEpoch, NodeId, Offset};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::{Micros, Time, Timestamp};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Why retention or compaction removed a record from a broker's log.
@@ -263,6 +263,15 @@ impl LogLife {
         let decided = later.iter().filter(|held| !held.is_in_transaction() || held.ended_by.is_some());
         let mut records = decided.flat_map(Held::keyed);
         records.find(|(other, entry)| *other == key && entry.offset > offset).map(|(_, entry)| entry.offset)
+    }
+
+    /// Forgets the batches below `offset` that retention has deleted, except the last one and those with a CRC in
+    /// `needed`.
+    pub fn forget_expired_below(&mut self, offset: Offset, needed: &BTreeSet<u32>) {
+        let is_below = |old: &Expired| old.base_offset + i64::from(old.records) <= offset;
+        let count = self.expired.iter().take_while(|old| is_below(old)).count().saturating_sub(1);
+        let earlier = self.expired.iter().take(count).filter(|old| needed.contains(&old.crc));
+        self.expired = earlier.chain(self.expired.iter_from(count)).copied().collect();
     }
 
     /// Frees the checkers' data about the contents and the compaction of batches below `offset`. `offset` must not

@@ -9,8 +9,13 @@
 //! [`decided`] computes each transaction's outcome separately, from the markers in the log. The `whole-transaction`
 //! checker compares the two outcomes.
 
+mod external;
+
+pub(in crate::checkers) use external::TransactionKey;
+
 use super::Handed;
 use super::history::History;
+use crate::checkers::ledger::FIRST_EXTERNAL;
 use crate::record_name::RecordName;
 use crate::world::spec::{NodeKind, WorldSpec};
 use kafka::command::{ClientError, SendId, TransactionCall, TransactionCommand};
@@ -79,6 +84,11 @@ impl Transaction {
     /// `commitTransaction()` has succeeded, is still in progress, or threw and left the outcome unknown.
     pub fn may_count(&self) -> bool {
         matches!(self.end, End::Committing | End::Committed | End::Unknown)
+    }
+
+    /// Returns whether the application was told that the transaction is committed.
+    pub(in crate::checkers) fn is_committed(&self) -> bool {
+        self.end == End::Committed
     }
 
     /// Returns whether this transaction ended before `other` started.
@@ -160,6 +170,7 @@ pub struct Transactions {
     /// same name may already exist.
     polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
     now: Moment,
+    external: external::ExternalTransactions,
 }
 
 /// The number of transactions in a run, by outcome.
@@ -450,12 +461,15 @@ impl Transactions {
 
     /// Returns whether any producer has a `transactional.id`.
     pub fn are_possible(&self) -> bool {
-        !self.applications.is_empty()
+        !self.applications.is_empty() || self.external.is_used()
     }
 
     /// Returns the transaction to which a `send()` call belongs, if any.
     #[inline]
     pub fn of(&self, send: SendId) -> Option<&Transaction> {
+        if send >= FIRST_EXTERNAL {
+            return self.external.of(send);
+        }
         let index = *self.of_send.get(&send)?;
         self.all.get(effective_index(&self.all, index))
     }
@@ -464,6 +478,11 @@ impl Transactions {
     /// record.
     pub fn named(&self, topic: Topic, record: &RecordName) -> Option<SendId> {
         self.named.get(&(topic, record.clone())).copied()
+    }
+
+    /// Returns whether a simulated producer has sent a record that is identified by its value in a transaction.
+    pub(in crate::checkers) fn has_named_records(&self) -> bool {
+        !self.named.is_empty()
     }
 
     /// If another producer had already taken over the sender's `transactional.id` when this `send()` call was made,

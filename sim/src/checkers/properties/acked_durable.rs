@@ -12,7 +12,7 @@
 //! moment after which the record cannot be recovered.
 
 use super::audit::{Audit, Fate};
-use super::history::{Change, CommittedLog, History, duplicate, find};
+use super::history::{Change, CommittedLog, History, Log, duplicate, find};
 use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::{Delivery, SendId};
@@ -100,11 +100,13 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     let mine = mine.filter(|drop| drop.batch.last_offset >= ghost.deleted);
     let dropped: Vec<_> = mine.map(|drop| drop.batch).collect();
     for batch in dropped.into_iter().rev() {
-        let holds = |batches| find(batches, batch.base_offset) == Some(&batch);
-        let anywhere = ghost
-            .replicas
-            .iter()
-            .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some());
+        let holds = |batches: &Log| find(batches, batch.base_offset) == Some(&batch);
+        let anywhere = || {
+            ghost
+                .replicas
+                .iter()
+                .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some())
+        };
         let Some(send) = context.ledger.send_of(ghost.partition, &batch) else { continue };
         // A replica has dropped this batch. Only the loss of the copy that was acknowledged to the producer is a
         // violation, so skip any other copy. A producer retry can create a copy with the same offset and bytes but a
@@ -114,7 +116,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
         }
         let declared =
             ghost.lost.iter().rev().find(|(old, _)| old.batch == batch).and_then(|(_, declared)| *declared);
-        if anywhere || send.acks != Acks::All || declared.or_else(|| ghost.excuse(&batch)).is_some() {
+        if send.acks != Acks::All || anywhere() || declared.or_else(|| ghost.excuse(&batch)).is_some() {
             continue;
         }
         let Outcome::Acked(at, _) = send.outcome else { continue };

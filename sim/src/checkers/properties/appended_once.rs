@@ -70,6 +70,12 @@ pub(in crate::checkers) fn problem(
     ghost: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, usize)> {
+    if let Some(attempts) = context.ledger.attempts(ghost.partition, batch) {
+        let recent =
+            log.iter().rev().take(LOOKBACK * LOOKBACK).take_while(|other| other.base_offset >= attempts.from);
+        let appended = recent.filter(|other| is_same(other, batch)).count();
+        return (appended > attempts.sent).then_some((appended, attempts.sent));
+    }
     let sent = times_sent(batch, ghost, context)?;
     let appended = log.iter().filter(|other| is_same(other, batch)).count();
     (appended > sent).then_some((appended, sent))

@@ -267,7 +267,7 @@ fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
 /// The offsets of a partition that a consumer group has processed. Offsets below the first one that the group polled
 /// are ignored.
 #[derive(Clone, Default, Debug)]
-struct Done {
+pub(in crate::checkers) struct Done {
     /// The consumer group has processed all records of the partition from its first polled offset up to, but not
     /// including, this offset.
     up_to: Option<i64>,
@@ -277,8 +277,10 @@ struct Done {
 }
 
 impl Done {
-    fn add(&mut self, done: Range<i64>) {
-        let end = self.beyond.entry(done.start).or_default();
+    /// Marks a range of offsets as processed.
+    pub fn add(&mut self, done: Range<i64>) {
+        let adjacent = self.beyond.range(..=done.start).next_back().filter(|(_, end)| **end >= done.start);
+        let end = self.beyond.entry(adjacent.map_or(done.start, |(start, _)| *start)).or_default();
         *end = done.end.max(*end);
         let mut up_to = self.up_to.unwrap_or(done.start);
         while let Some(entry) = self.beyond.first_entry().filter(|entry| *entry.key() <= up_to) {
@@ -288,7 +290,7 @@ impl Done {
     }
 
     /// Returns the offset ranges in `start..committed` whose records the consumer group has not processed.
-    fn gaps(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
+    pub fn gaps(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
         let Some(up_to) = self.up_to else { return Vec::new() };
         let all = up_to.max(start)..committed;
         let mut open: Vec<Range<i64>> = Some(all).filter(|all| !all.is_empty()).into_iter().collect();

@@ -47,13 +47,24 @@ pub(in crate::checkers) fn on_delivery(
     context: &mut Context<'_>,
 ) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
-    let ledger = context.ledger;
-    if !ledger.transactions.are_possible() || !reads_committed(node, context.nodes) {
-        return;
+    if context.ledger.transactions.are_possible() && reads_committed(node, context.nodes) {
+        let received = batches.iter().filter(|batch| batch.header.last_offset() >= *from);
+        on_read(node, *partition, received, history, context);
     }
-    let Some(ghost) = history.get(*partition) else { return };
-    for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
-        let Some(send) = unwanted(*partition, batch, ledger) else { continue };
+}
+
+/// Checks the batches that a `read_committed` consumer passes to its application.
+pub(in crate::checkers) fn on_read<'a>(
+    node: NodeId,
+    partition: TopicPartition,
+    batches: impl Iterator<Item = &'a RecordBatch>,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let ledger = context.ledger;
+    let Some(ghost) = history.get(partition) else { return };
+    for batch in batches {
+        let Some(send) = unwanted(partition, batch, ledger) else { continue };
         let transaction_outcome =
             ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
         let (reader, offset) = (context.nodes.name(node), batch.header.base_offset);
@@ -109,7 +120,8 @@ fn sends_in<'a>(
     ledger: &'a Ledger,
 ) -> impl Iterator<Item = &'a Send> {
     let told = ledger.send_of(partition, &BatchInfo::of(&batch.header));
-    let named = batch.records().map_while(Result::ok).filter_map(move |record| {
+    let records = ledger.transactions.has_named_records().then(|| batch.records());
+    let named = records.into_iter().flatten().map_while(Result::ok).filter_map(move |record| {
         let name = RecordName::of(record.value.as_deref());
         let send = ledger.transactions.named(partition.topic, &name)?;
         ledger.is_unique(partition.topic, &name).then(|| ledger.get(send))?

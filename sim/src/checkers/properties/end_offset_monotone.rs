@@ -59,35 +59,49 @@ impl EndOffsetMonotone {
         context: &mut Context<'_>,
     ) {
         let Delivery::EndOffset { partition, offset, broker } = delivery else { return };
-        if let Some(ghost) = history.get(*partition).filter(|ghost| *offset > committed_end(ghost)) {
-            let client = context.nodes.name(node).to_owned();
-            let end = committed_end(ghost);
-            context.find(&INFO, ghost, *offset, || {
-                vec![format!("{partition}: {client} received end offset {offset}, but the committed records end at {end}.")]
-            });
-        }
         let before = Arc::make_mut(&mut self.told).insert((node, *partition), (*offset, *broker));
-        let (Some((earlier_offset, teller)), Some(ghost)) = (before, history.get(*partition)) else { return };
-        if *offset >= earlier_offset || ghost.unclean.is_some() || ghost.declared_at(*offset).is_some() {
-            return;
-        }
-        // The last stable offset is never below the log start offset. If one leader has deleted the first records of an
-        // open transaction and the next leader has not, the next leader returns a lower last stable offset.
-        let has_earlier_offset =
-            |seen: &Seen| seen.broker == *broker && seen.high_watermark >= earlier_offset;
-        if earlier_offset <= ghost.deleted && ghost.replicas.iter().any(has_earlier_offset) {
-            return;
-        }
-        let name = |broker| {
-            context.nodes.broker_node(broker).map_or("a broker", |node| context.nodes.name(node)).to_owned()
-        };
-        let (client, first_broker, second_broker) =
-            (context.nodes.name(node).to_owned(), name(teller), name(*broker));
-        context.find(&INFO, ghost, *offset, || {
+        check(node, *partition, (*offset, *broker), before, history, context);
+    }
+}
+
+/// Checks an end offset that a client has received from a broker. `before` is an end offset that the client had
+/// received earlier, with the broker that returned it.
+pub(in crate::checkers) fn check(
+    node: NodeId,
+    partition: TopicPartition,
+    (offset, broker): (Offset, BrokerId),
+    before: Option<(Offset, BrokerId)>,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    if let Some(ghost) = history.get(partition).filter(|ghost| offset > committed_end(ghost)) {
+        let client = context.nodes.name(node).to_owned();
+        let end = committed_end(ghost);
+        context.find(&INFO, ghost, offset, || {
+            vec![format!(
+                "{partition}: {client} received end offset {offset}, but the committed records end at {end}."
+            )]
+        });
+    }
+    let (Some((earlier_offset, teller)), Some(ghost)) = (before, history.get(partition)) else { return };
+    if offset >= earlier_offset || ghost.unclean.is_some() || ghost.declared_at(offset).is_some() {
+        return;
+    }
+    // The last stable offset is never below the log start offset. If one leader has deleted the first records of an
+    // open transaction and the next leader has not, the next leader returns a lower last stable offset.
+    let has_earlier_offset = |seen: &Seen| seen.broker == broker && seen.high_watermark >= earlier_offset;
+    if earlier_offset <= ghost.deleted && ghost.replicas.iter().any(has_earlier_offset) {
+        return;
+    }
+    let name = |broker| {
+        context.nodes.broker_node(broker).map_or("a broker", |node| context.nodes.name(node)).to_owned()
+    };
+    let (client, first_broker, second_broker) =
+        (context.nodes.name(node).to_owned(), name(teller), name(broker));
+    context.find(&INFO, ghost, offset, || {
             vec![format!(
                 "{partition}: {client} received end offset {earlier_offset} from {first_broker}, and then the lower \
                      end offset {offset} from {second_broker}."
             )]
         });
-    }
 }

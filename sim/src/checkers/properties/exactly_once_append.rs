@@ -37,6 +37,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, 
     for index in change.committed_from..ghost.committed.len() {
         let found = if context.ledger.once_for_all { problem(ghost, index) } else { None };
         let found = found.or_else(|| sent_again(ghost, index, context));
+        let found = found.or_else(|| retried_by_external_client(ghost, index, context));
         let Some((first, second)) = found else { continue };
         let partition = ghost.partition;
         context.find(&INFO, ghost, second, || {
@@ -52,6 +53,18 @@ fn problem(ghost: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let first = ghost.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
     Some((first.base_offset, again.base_offset))
+}
+
+/// Like [`problem`], for a batch that an external idempotent producer has sent several times with the same sequence
+/// number. A broker need not recognize the retry of a batch that it has deleted.
+fn retried_by_external_client(
+    ghost: &mut CommittedLog,
+    index: usize,
+    context: &Context<'_>,
+) -> Option<(Offset, Offset)> {
+    let attempts = context.ledger.attempts(ghost.partition, &ghost.committed.get(index)?.batch);
+    attempts.filter(|attempts| attempts.is_idempotent && attempts.sent > 1)?;
+    problem(ghost, index).filter(|(first, _)| *first >= ghost.deleted)
 }
 
 /// Returns whether two batches have the same size and the same maximum timestamp, as a batch and its retry do.

@@ -68,6 +68,26 @@ pub(in crate::checkers) fn on_delivery(
     }
 }
 
+/// Checks two acknowledged batches of an external client, which are given in the order in which they were sent.
+pub(in crate::checkers) fn on_external_batches(
+    node: NodeId,
+    [earlier, later]: [BatchInfo; 2],
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if earlier.base_offset <= later.base_offset || !has_both(ghost, &earlier, &later) {
+        return;
+    }
+    let (partition, producer) = (ghost.partition, context.nodes.name(node).to_owned());
+    let (earlier_offset, later_offset) = (earlier.base_offset, later.base_offset);
+    context.find(&INFO, ghost, later_offset, || {
+        vec![format!(
+            "{partition}: {producer} sent the batch at offset {earlier_offset} before the batch at offset \
+             {later_offset}."
+        )]
+    });
+}
+
 /// Limits the memory that the `producer-order` check uses. The list of acknowledged records, `CommittedLog::sent`, is
 /// pruned whenever its length reaches a multiple of this number.
 const PRUNE_EVERY: usize = 128;
@@ -103,8 +123,13 @@ fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
 fn are_in_one_log(one: SendId, two: SendId, ghost: &CommittedLog, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
+    has_both(ghost, &one, &two)
+}
+
+/// Returns whether two batches are both in the log of a single replica.
+fn has_both(ghost: &CommittedLog, one: &BatchInfo, two: &BatchInfo) -> bool {
     let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
-    ghost.replicas.iter().any(|seen| holds(&seen.batches, &one) && holds(&seen.batches, &two))
+    ghost.replicas.iter().any(|seen| holds(&seen.batches, one) && holds(&seen.batches, two))
 }
 
 #[cfg(test)]

@@ -53,6 +53,13 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if is_below_minimum(ghost, nodes) {
             continue;
         }
+        // The checkers cannot see whether an external client is still working on its transaction.
+        let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        let is_external =
+            |(producer, _, first)| first <= stable && transactions.is_external_producer(producer);
+        if view.is_some_and(|view| view.log.open_transactions().any(is_external)) {
+            continue;
+        }
         let line = format!(
             "{partition}: a transaction that starts at offset {last_stable_offset} never ends. \
              read_committed consumers stop there, although the high watermark is {high_watermark}.",

@@ -79,8 +79,8 @@ pub(super) fn has_lost_anything(history: &History) -> bool {
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
     let sent: BTreeSet<&(Arc<str>, TopicPartition)> =
-        transactions.all().flat_map(|transaction| transaction.offsets.keys()).collect();
-    for key in sent {
+        transactions.with_offsets().flat_map(|transaction| transaction.offsets.keys()).collect();
+    for key in sent.into_iter().filter(|(group, _)| transactions.explains_offsets_of(group)) {
         let (name, partition) = key;
         let Some(offsets_partition) = led_offsets_partition(history, nodes, name) else { continue };
         let leader = offsets_partition.current_leader().map(|index| offsets_partition.replicas[index].node);
@@ -95,7 +95,7 @@ fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
             continue;
         }
         let own: Vec<(&Transaction, Offset)> =
-            transactions.all().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
+            transactions.with_offsets().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
         let stored = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
         let is_for_current_topic = |(of, _): &(&Transaction, Offset)| {
             of.end == End::Committed && !transactions.began_before_recreation(of, *partition)

@@ -45,7 +45,9 @@ impl Runner<'_> {
         let mut audit = {
             let World { checks, nodes, .. } = &self.world;
             let on_disk = |node, partition| Look(&self.world).batches_on_disk(node, partition);
-            Audit::new(&checks.history, &checks.ledger, nodes, &on_disk)
+            let mut audit = Audit::new(&checks.history, &checks.ledger, nodes, &on_disk);
+            audit.application = checks.application_account(&audit, &on_disk);
+            audit
         };
         audit.never_sent = self.never_sent();
         let (at, event) = (self.world.now(), EventId(self.world.events()));
