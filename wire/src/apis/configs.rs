@@ -1,9 +1,10 @@
 //! DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
 //!
-//! A request that alters several resources becomes one request for each. Only topics and brokers are resources: loggers,
-//! client metrics and groups get INVALID_REQUEST.
+//! A request that alters several resources becomes one request for each. Only topics and brokers are resources:
+//! loggers, client metrics and groups get INVALID_REQUEST.
 
-use super::{Translation, error_message};
+use super::Translation;
+use super::topics::error_fields;
 use crate::context::Context;
 use crate::value::Struct;
 use crate::{MOST_REQUESTS, Refusal};
@@ -77,8 +78,8 @@ pub(super) fn alter_incrementally(
     })
 }
 
-/// Translates a request that alters resources. `change` reads the change of one setting, and `build` creates the request
-/// for one resource.
+/// Translates a request that alters resources. `change` reads the change of one setting, and `build` creates the
+/// request for one resource.
 fn alter_each<T>(
     request: &Struct,
     context: &mut Context<'_>,
@@ -93,6 +94,12 @@ fn alter_each<T>(
     let mut translate = |fields: &Struct| -> Result<Request, OperatorError> {
         if counts[&key(fields)] > 1 {
             return Err(invalid("Each resource must appear at most once."));
+        }
+        // A broker can have any number of settings for listeners. Topics stay alterable, because a shorter retention
+        // frees memory.
+        if key(fields).0 == BROKER && context.is_memory_full() {
+            let message = "Trial has reached its memory limit, and stores no broker settings.";
+            return Err(OperatorError::new(KafkaError::PolicyViolation, message));
         }
         let mut changes = BTreeMap::new();
         for config in fields.structs("Configs") {
@@ -169,8 +176,7 @@ fn invalid(message: impl Into<String>) -> OperatorError {
 
 /// Returns the fields that the results of all three APIs have.
 fn result((kind, name): ResourceKey, error: Option<OperatorError>) -> Struct {
-    let message = error.as_ref().map(|error| error_message(&error.message));
-    fields! { ErrorCode: error.map(|error| error.error), ErrorMessage: message, ResourceType: kind, ResourceName: name }
+    fields! { ResourceType: kind, ResourceName: name }.and(error_fields(error.map(Into::into)))
 }
 
 fn entry(mut entry: ConfigEntry, context: &Context<'_>) -> Struct {

@@ -73,7 +73,7 @@ fn results<K, S: Ord, R>(
     })
 }
 
-fn error_fields(error: Option<ApiError>) -> Struct {
+pub(super) fn error_fields(error: Option<ApiError>) -> Struct {
     let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
     fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
 }
