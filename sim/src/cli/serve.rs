@@ -202,7 +202,8 @@ impl Serve {
             addresses: BTreeMap::new(),
             record_id: self.record_id.clone(),
         };
-        let ready = setup.validate()?;
+        let mut ready = setup.validate()?;
+        ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
         out.warnings(&ready.warnings());
         out.notes(&ready);
         Ok((setup, ready))
