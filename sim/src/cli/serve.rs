@@ -210,13 +210,13 @@ impl Serve {
     }
 }
 
-/// Returns a cluster without topics, whose network is as fast as loopback.
+/// Returns a cluster without topics.
 fn default_scenario(brokers: u64, era: Option<&Era>) -> Arc<Source> {
     let newest = eras::can_run().next_back().expect("there are releases");
     let scenario = json!({
         "format": 2,
         "title": "A cluster for real clients",
-        "cluster": { "brokers": brokers, "network": { "latency": "20us", "jitter": "20us" } },
+        "cluster": { "brokers": brokers },
         "steps": [],
         "verdicts": { era.map_or(newest, |era| era.release).to_string(): "holds" },
     });

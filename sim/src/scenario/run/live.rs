@@ -6,6 +6,7 @@
 
 use super::plan::plan;
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
+use crate::net::link::LOOPBACK_LATENCY;
 use crate::scenario::check::posted;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -125,6 +126,7 @@ pub(crate) fn run_live(
     if runner.world.now() != usual {
         runner = boot(runner.world.now())?;
     }
+    runner.shorten_data_links();
     runner.reads_wanted = !ready.names.clients.is_empty();
     runner.heading("the cluster accepts real clients");
     runner.live =
@@ -161,6 +163,19 @@ pub(super) fn place_of_posted(path: &Path) -> Option<String> {
 impl<'a> Runner<'a> {
     fn live(&mut self) -> &mut Live<'a> {
         self.live.as_mut().expect("the run is live")
+    }
+
+    /// Makes the links among brokers and real clients as fast as loopback, unless the scenario sets a latency. Links to
+    /// controllers stay slower, because nodes that look for the quorum's leader ask again after each round trip.
+    fn shorten_data_links(&mut self) {
+        let (nodes, network) = (&self.world.nodes, &self.ready.scenario().cluster.network);
+        let ends: Vec<NodeId> = nodes.broker_nodes().map(|(_, node)| node).chain(nodes.external()).collect();
+        if network.latency.is_none() {
+            let jitter = network.jitter.is_none().then_some(LOOPBACK_LATENCY);
+            for (from, to) in ends.iter().flat_map(|from| ends.iter().map(move |to| (*from, *to))) {
+                self.world.kernel.network.links.shape(from, to, Some(LOOPBACK_LATENCY), jitter, None);
+            }
+        }
     }
 
     /// Lets the driver handle the next event at or before `until`. Returns whether there was one.
