@@ -141,6 +141,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "-p",
         "trial-kafka",
         "-p",
+        "trial-wire",
+        "-p",
         "trial",
         "--no-verify",
         "--allow-dirty",
@@ -148,8 +150,9 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "--target-dir",
     ];
     cargo(repository(), &[&packages[..], &[&target.display().to_string()]].concat());
-    let [core, trial] = ["trial-kafka", "trial"].map(unpacked);
-    for package in [&core, &trial] {
+    let [core, wire, trial] = ["trial-kafka", "trial-wire", "trial"].map(unpacked);
+    assert!(wire.join("src/messages.tsv").is_file() && trial.join("src/serve/openapi.json").is_file());
+    for package in [&core, &wire, &trial] {
         for file in ["README.md", "LICENSE"] {
             assert!(package.join(file).is_file(), "{} has no {file}", package.display());
         }
@@ -158,7 +161,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         !core.join("scenarios").exists() && trial.join("scenarios/truncation/high-watermark.json").is_file()
     );
     let patch = format!("\n[patch.crates-io]\ntrial-kafka = {{ path = {:?} }}\n", core.display().to_string());
-    let from = format!("path = {:?}", trial.display().to_string());
+    // No example uses the command line, which would add a third to the compile time.
+    let from = format!("path = {:?}, default-features = false", trial.display().to_string());
     for commit in RELEASES {
         cargo(example(Some(commit), &from, &patch).path(), &["test", "--quiet"]);
     }

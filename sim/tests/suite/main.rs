@@ -72,6 +72,7 @@ mod release_pairs;
 mod replica_placement;
 mod request_checks;
 mod rules_decide;
+mod serve;
 mod settings;
 mod shrink;
 mod slow_link;

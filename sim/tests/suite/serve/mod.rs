@@ -1,0 +1,214 @@
+//! Tests `trial serve` from outside: faults on real connections, the control API, and bad input.
+
+mod support;
+
+use bytes::Buf;
+use std::io::Write;
+use std::net::TcpStream;
+use std::process::Command;
+use support::{Client, Server, string, take_string};
+
+const CREATE_ORDERS: &str = r#"[
+    {"create_topic": {"topic": "orders", "assignment": [[0, 1, 2]]}},
+    {"run_until": {"leader": {"of": "orders-0", "is": "broker-0"}}}, {"skip": "1s"}
+]"#;
+
+#[test]
+fn a_killed_broker_refuses_connections_and_comes_back_on_its_port() {
+    for era in ["2.8", "4.4"] {
+        let server = Server::start(&["--era", era]);
+        server.steps(CREATE_ORDERS);
+        let (mut used, mut unused) = (server.client(0, "shop"), server.client(0, "shop"));
+        assert_eq!(used.produce("orders", -1, "first"), Some((0, 0)));
+        server.steps(r#"[{"kill": "leader of orders-0"}]"#);
+        assert!(used.receive().is_none() && unused.receive().is_none());
+        assert!(TcpStream::connect(&server.brokers[0]).is_err());
+        server.steps(r#"[{"skip": "30s"}, {"restart": "broker-0"}, {"skip": "10s"}]"#);
+        let orders = &server.get("/state")["topics"]["orders"][0];
+        assert_eq!((&orders["leader"], &orders["high_watermark"]), (&1.into(), &1.into()), "{orders}");
+        assert_eq!(server.client(0, "shop").produce("orders", -1, "misdirected"), Some((6, -1)));
+        assert_eq!(server.client(1, "shop").produce("orders", -1, "second"), Some((0, 1)));
+        assert_eq!(server.stop().0, 0);
+    }
+}
+
+#[test]
+fn the_verdict_names_the_records_that_acks_1_loses() {
+    let server = Server::start(&["--record-id", "value"]);
+    server.steps(CREATE_ORDERS);
+    let mut client = server.client(0, "shop");
+    assert_eq!(client.produce("orders", -1, "kept"), Some((0, 0)));
+    server.steps(r#"[{"cut": {"from": "broker-0", "to": ["broker-1", "broker-2"]}}]"#);
+    assert_eq!(client.produce("orders", 1, "lost"), Some((0, 1)));
+    server.steps(r#"[{"kill": "broker-0"}, {"skip": "30s"}]"#);
+    let lost = &server.get("/verdict")["records"]["lost"];
+    assert_eq!(
+        (lost.as_array().unwrap().len(), &lost[0]["offset"], &lost[0]["id"]),
+        (1, &1.into(), &"lost".into())
+    );
+}
+
+#[test]
+fn a_paused_or_unreachable_broker_is_silent_until_the_fault_ends() {
+    let server = Server::start(&[]);
+    for (fault, end) in [
+        (r#"{"pause": "broker-0"}"#, r#"{"resume": "broker-0"}"#),
+        (
+            r#"{"cut": {"from": "clients", "to": "broker-0"}}"#,
+            r#"{"heal": {"from": "clients", "to": "broker-0"}}"#,
+        ),
+        (r#"{"hold": {"from": "client:late", "api": "ApiVersions", "as": "it"}}"#, r#"{"release": "it"}"#),
+    ] {
+        server.steps(&format!("[{fault}]"));
+        let mut client = server.client(0, if fault.contains("cut") { "new" } else { "late" });
+        client.send(18, 0, &[]);
+        server.steps(r#"[{"run_for": "200ms"}]"#);
+        assert!(client.is_silent(), "{fault}");
+        server.steps(&format!("[{end}]"));
+        assert!(client.receive().is_some(), "{end}");
+    }
+    let mut client = server.client(0, "late");
+    assert!(client.is_served());
+    server.steps(r#"[{"power_off": "broker-0"}]"#);
+    client.send(18, 0, &[]);
+    server.steps(r#"[{"run_for": "200ms"}]"#);
+    assert!(client.is_silent());
+    server.steps(r#"[{"restart": "broker-0"}]"#);
+    assert!(client.receive().is_none());
+    assert_eq!(server.stop().0, 0);
+}
+
+#[test]
+fn a_dropped_response_closes_the_connection_of_one_client_after_the_write() {
+    let server = Server::start(&[]);
+    server.steps(CREATE_ORDERS);
+    server.steps(r#"[{"drop": {"from": "client:shop", "api": "Produce", "response": true, "count": 1}}]"#);
+    let verdict = server.get("/verdict");
+    assert!(verdict["ok"] == false && verdict.to_string().contains("no message matched"), "{verdict}");
+    assert_eq!(server.client(0, "other").produce("orders", -1, "a"), Some((0, 0)));
+    assert_eq!(server.client(0, "shop").produce("orders", -1, "b"), None);
+    assert_eq!(server.client(0, "shop").produce("orders", -1, "c"), Some((0, 2)));
+    assert_eq!(server.stop().0, 0);
+}
+
+/// Makes a client the only member of the group that is named like the client.
+fn join(server: &Server, name: &'static str) -> Client {
+    let mut client = server.client(0, name);
+    while client.call(10, 0, &string(name)).unwrap().get_i16() != 0 {
+        server.steps(r#"[{"skip": "1s"}]"#);
+    }
+    server.steps(r#"[{"skip": "1s"}]"#);
+    let session_timeout = 30_000i32.to_be_bytes().to_vec();
+    let protocols = [&[0, 0, 0, 1], &string("any")[..], &[0; 4]].concat();
+    let request = [string(name), session_timeout, string(""), string("test"), protocols].concat();
+    let mut joined = client.call(11, 0, &request).unwrap();
+    let (error, generation, _protocol, leader) =
+        (joined.get_i16(), joined.get_i32(), take_string(&mut joined), take_string(&mut joined));
+    let sync = [string(name), generation.to_be_bytes().to_vec(), string(&leader), vec![0; 4]].concat();
+    assert_eq!((error, client.call(14, 0, &sync).unwrap().get_i16()), (0, 0));
+    client
+}
+
+#[test]
+fn skip_keeps_group_members_alive_unless_it_names_them() {
+    let server = Server::start(&["--brokers", "1", "--set", "group.initial.rebalance.delay.ms=0"]);
+    let _open = [join(&server, "stays"), join(&server, "expires")];
+    server.steps(r#"[{"skip": {"for": "5m", "expire": "client:expires"}}]"#);
+    let groups = &server.get("/state")["groups"];
+    assert_eq!(
+        (&groups["stays"]["state"], &groups["expires"]["state"]),
+        (&"Stable".into(), &"Empty".into()),
+        "{groups}"
+    );
+}
+
+#[test]
+fn lists_of_steps_run_side_by_side() {
+    let server = Server::start(&[]);
+    std::thread::scope(|threads| {
+        threads.spawn(|| {
+            server.steps(r#"[{"kill": "broker-2"}, {"run_until": {"not": {"alive": "broker-1"}}}]"#)
+        });
+        server.steps(r#"[{"run_until": {"not": {"alive": "broker-2"}}}, {"kill": "broker-1"}]"#);
+    });
+    assert!(server.text("/story").contains("kill broker-1"));
+}
+
+#[test]
+fn a_reset_gives_a_fresh_cluster_on_the_same_ports() {
+    let server = Server::start(&[]);
+    server.steps(CREATE_ORDERS);
+    let mut client = server.client(0, "shop");
+    assert!(client.is_served());
+    server.steps(r#"[{"kill": "broker-1"}]"#);
+    assert_eq!(server.post("/reset", "").0, 200);
+    assert!(client.receive().is_none() && server.client(1, "shop").is_served());
+    assert_eq!(server.get("/state")["topics"], serde_json::json!({}));
+}
+
+#[test]
+fn bad_steps_are_refused_and_change_nothing() {
+    let server = Server::start(&[]);
+    for (steps, status, message) in [
+        ("", 400, "steps"),
+        (r#"{"kill": "broker-1"}"#, 400, "a list of steps"),
+        (r#"[], "seed": 1"#, 400, "steps:1:"),
+        (r#"[{"kill": "broker-1"}, {"kil": "broker-2"}]"#, 400, "did you mean `kill`"),
+        (r#"[{"kill": "broker-1"}, {"kill": "leader of none-0"}]"#, 400, "there is no topic `none`"),
+        (r#"[{"kill": "client:shop"}]"#, 400, "only network faults"),
+        (r#"[{"skip": "25h"}]"#, 400, "up to 24h"),
+        (r#"[{"restart": "broker-1"}]"#, 409, "broker-1 is running"),
+        (r#"[{"release": "all"}]"#, 409, "no effect"),
+        (r#"[{"run_until": {"not": {"alive": "broker-1"}, "within": "10ms"}}]"#, 409, "not met within 10ms"),
+    ] {
+        let (got, body) = server.post("/steps", steps);
+        assert!(got == status && body.contains(message), "{steps}: {got} {body}");
+    }
+    assert_eq!(server.get("/state")["brokers"][1]["status"], "running");
+}
+
+#[test]
+fn the_control_api_refuses_web_pages_and_callers_without_the_token() {
+    let server = Server::start(&["--token", "secret"]);
+    let kill = |headers: &str| server.http("POST /steps", headers, r#"[{"kill": "broker-1"}]"#).0;
+    let (host, json, token) =
+        ("host: localhost\r\n", "content-type: application/json\r\n", "authorization: Bearer secret\r\n");
+    assert_eq!(kill(&[host, json].concat()), 401);
+    assert_eq!(kill(&[host, token].concat()), 415);
+    assert_eq!(kill(&["host: elsewhere.test\r\n", json, token].concat()), 403);
+    assert_eq!(kill(&[host, json, token, "origin: http://elsewhere.test\r\n"].concat()), 403);
+    assert_eq!(kill(&[host, json, token].concat()), 200);
+}
+
+#[test]
+fn bytes_that_are_not_kafka_close_only_their_connection() {
+    let server = Server::start(&[]);
+    let mut bystander = server.client(0, "shop");
+    for bytes in [&b"GET / HTTP/1.1\r\n\r\n"[..], &[255; 4], &[0; 4], &[0, 0, 0, 2, 0, 3]] {
+        let mut client = server.client(0, "");
+        client.stream.write_all(bytes).unwrap();
+        assert!(client.receive().is_none(), "{bytes:?}");
+    }
+    // Metadata with 2^31 - 1 topics, an API for brokers only, and a version that does not exist.
+    for (key, version, body) in [(3, 1, &i32::MAX.to_be_bytes()[..]), (62, 0, &[]), (3, 99, &[])] {
+        assert!(server.client(0, "").call(key, version, body).is_none(), "{key}");
+    }
+    assert_eq!(bystander.call(18, 99, &[]).unwrap().get_i16(), 35);
+    assert!(bystander.is_served());
+}
+
+#[test]
+fn the_exit_code_shows_the_command_and_bad_arguments() {
+    for (arguments, code, message) in [
+        (&["--", "sh", "-c", "echo at $BOOTSTRAP_SERVERS $TRIAL_CONTROL"][..], 0, "at 127.0.0.1:"),
+        (&["--", "false"], 1, "the command failed"),
+        (&["--", "no-such-program"], 2, "cannot be started"),
+        (&["--listen", "0.0.0.0"], 2, "--token"),
+        (&["--set", "no.such.setting=1"], 2, "no.such.setting"),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+        let output = command.arg("serve").args(arguments).env_remove("TRIAL_TOKEN").output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(code) && text.contains(message), "{arguments:?}: {text}");
+    }
+}
