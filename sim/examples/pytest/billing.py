@@ -35,6 +35,7 @@ def run(bootstrap_servers: str, on_billed: Callable[[str], None], *, commit_firs
                 consumer.commit(message=order, asynchronous=False)
     finally:
         consumer.close()
+        producer.close()
 
 
 def next_order(consumer: Consumer) -> Message | None:

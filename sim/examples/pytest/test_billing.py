@@ -20,6 +20,7 @@ def orders(trial):
     for order in ORDERS:
         producer.produce("orders", "one book", key=order, on_delivery=lambda error, _: errors.append(error))
     producer.flush(30)
+    producer.close()
     assert errors == [None] * len(ORDERS)
     trial.report(acknowledged=ORDERS)
 
