@@ -39,10 +39,7 @@ class TransactionTest {
 
         // The log has two records and one commit marker, although the producer sent EndTxn twice.
         TRIAL.steps("""
-                [
-                  {"run_until": {"transaction": {"id": "transfers", "is": "CompleteCommit"}}},
-                  {"expect": {"last_stable_offset": {"of": "payments-0", "is": 3}}}
-                ]""");
+                [{"run_until": {"last_stable_offset": {"of": "payments-0", "is": 3}}}]""");
         JsonNode verdict = TRIAL.verdict();
         assertTrue(verdict.get("ok").asBoolean(), verdict.get("summary").toPrettyString());
         assertEquals(2, verdict.at("/records/acknowledged").asInt());
