@@ -314,6 +314,9 @@ After shrinking, Trial runs the scenario in every Kafka release. Where the resul
 next, both results are saved as expected results in the output file (`verdicts`). A result is omitted if too few \
 random seeds reproduce it. Your --rule options are also saved in the file.
 
+For a session file of `trial serve --record`, `shrink` writes a smaller session to NAME-shrunk.session. It also writes \
+a scenario if the failure occurs with built-in clients. --budget and --tries apply to each of the two.
+
 The same input always gives the same output, unless shrinking runs out of time. `shrink` tells you if that happens.
 Exit codes: 0 the scenario was shrunk, 2 bad input, such as a scenario that does not fail.")]
 pub struct Shrink {
@@ -335,7 +338,7 @@ pub struct Shrink {
 /// The arguments that select a failing scenario and one of its failures.
 #[derive(Args, Debug)]
 pub struct Failing {
-    /// A failing scenario, or the arguments of a `trial replay` command that `trial explore` printed.
+    /// A failing scenario or session file, or the arguments of a `trial replay` command that `trial explore` printed.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
     /// The release and seed of the run.
@@ -349,6 +352,9 @@ pub struct Failing {
     /// failure.
     #[arg(long, value_name = "PROPERTY")]
     pub property: Option<String>,
+    /// For a session file with resets: the number of the cluster, from 1 [default: the first that fails, or the last].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = super::options::cluster)]
+    pub cluster: Option<u64>,
 }
 
 /// Explain why a scenario fails.
@@ -465,7 +471,7 @@ pub struct Explore {
     pub format: Format,
 }
 
-/// Rerun a failing trial (random test run) that `trial explore` found.
+/// Rerun a failing trial (random test run) that `trial explore` found, or a session of `trial serve`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial replay era=2.8.0 profile=elections seed=4711
@@ -481,10 +487,13 @@ version of Trial may generate a different one. A file lists the steps that ran, 
 `replay` expects the run to fail if the line has a `plan=` or `fails=` argument, or if the file lists a violation \
 as its expected result. If the failure does not occur, `replay` reports that, and looks for other random seeds \
 with which the scenario still fails.
+
+A session file, which `trial serve --record` writes, is repeated without its clients. The exit code is 1 if its \
+verdict is not ok, or if the replay does not have the recorded hash.
 Exit codes: 0 no property is violated, 1 a property is violated or an expected failure is not reproduced, 2 bad \
 input, such as a line for which this version of Trial generates a different scenario.")]
 pub struct Replay {
-    /// A scenario file, or the arguments of a `trial replay` command that `trial explore` printed.
+    /// A scenario file, a session file, or the arguments of a `trial replay` command that `trial explore` printed.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
     /// Run the same generated scenario with a different random seed. Changing the `seed=` argument instead would
@@ -508,6 +517,12 @@ pub struct Replay {
     /// are when the run stops.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
+    /// For a session file with resets: the number of the cluster, from 1 [default: all].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = super::options::cluster)]
+    pub cluster: Option<u64>,
+    /// For a session file: text, or one JSON object for each cluster.
+    #[arg(long, default_value = "text")]
+    pub format: Format,
 }
 
 /// Show or update the bug catalogue.

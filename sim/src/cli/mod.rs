@@ -33,6 +33,7 @@ mod reproduce;
 mod run;
 mod seeds;
 mod serve;
+mod session;
 mod shrink;
 mod sum;
 mod sweep;

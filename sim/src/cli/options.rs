@@ -192,6 +192,11 @@ pub fn time(text: &str) -> Result<Duration, String> {
     Span::parse(text).map(|span| Duration::from_micros(span.0.0))
 }
 
+/// Parses the number of a cluster in a session file.
+pub fn cluster(text: &str) -> Result<u64, String> {
+    whole(text, 1..=u32::MAX.into())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

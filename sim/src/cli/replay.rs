@@ -4,11 +4,12 @@
 //! seeds.
 
 use super::Outcome;
-use super::args::Replay;
+use super::args::{Format, Replay};
 use super::disks::Disks;
 use super::out::Out;
 use super::reproduce::{Recorded, with_seed};
 use super::run::identity;
+use super::session::{Session, only_for_sessions};
 use crate::checkers::Violation;
 use crate::explore::line::{self, Asked};
 use crate::explore::plan;
@@ -28,6 +29,17 @@ const LAST: usize = 60;
 
 /// Runs `trial replay`.
 pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
+    let others = [
+        ("--seed", arguments.seed.is_some()),
+        ("--until", arguments.until.is_some()),
+        ("--property", !arguments.property.is_empty()),
+    ];
+    if let Some(session) = Session::open(&arguments.what, arguments.cluster, &others)? {
+        return session.replay(arguments, out);
+    }
+    if arguments.format == Format::Json {
+        return Err(only_for_sessions("--format json", &arguments.what));
+    }
     check_properties(&arguments.property)?;
     let mut properties = arguments.property.clone();
     let (ready, expected, recorded) = if line::is_line(&arguments.what) {
@@ -131,7 +143,7 @@ pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem>
 }
 
 /// Prints the last lines of a run's timeline of events, or the whole timeline if it is short enough.
-fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
+pub fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
     let lines: Vec<&str> = story.lines().collect();
     let most = match arguments.zoom {
         Zoom::Story => LAST,

@@ -70,6 +70,12 @@ pub struct Serve {
     /// Where each record has the id that the application reports: `key`, `value` or `header:NAME`.
     #[arg(long, value_name = "WHERE")]
     pub record_id: Option<RecordId>,
+    /// Write the session to this file, for `trial replay`, `view`, `why` and `shrink`. It contains all records.
+    #[arg(long, value_name = "FILE")]
+    pub record: Option<PathBuf>,
+    /// The size of the session file, in MiB, at which recording stops.
+    #[arg(long, value_name = "MIB", default_value = "1024", requires = "record", allow_negative_numbers = true, value_parser = record_limit)]
+    pub record_limit: u64,
     /// A command to run against the cluster. The server ends when the command does.
     #[arg(last = true, value_name = "COMMAND")]
     pub command: Vec<OsString>,
@@ -85,6 +91,10 @@ fn port(text: &str) -> Result<u16, String> {
 
 fn memory(text: &str) -> Result<u64, String> {
     options::whole(text, 64..=1 << 24)
+}
+
+fn record_limit(text: &str) -> Result<u64, String> {
+    options::whole(text, 1..=1 << 24)
 }
 
 /// Parses `HOST`, `HOST:PORT`, an IPv6 address, or `[IPV6]:PORT`.
@@ -179,6 +189,7 @@ impl Serve {
             advertise,
             token,
             memory: self.memory << 20,
+            record: self.record.clone().map(|path| (path, self.record_limit << 20)),
             command: self.command.clone(),
         })
     }

@@ -5,6 +5,7 @@ use super::jobs::Meter;
 use super::options::{Overrides, Which};
 use super::out::Out;
 use super::replay::from_line;
+use super::session::Session;
 use super::{Outcome, interrupt};
 use crate::explore::found::{is_stream, link_target, write_whole};
 use crate::explore::line;
@@ -29,7 +30,18 @@ const STOPPED: &str = "shrinking stopped. Trial keeps the smallest failing scena
 
 /// Runs `trial shrink`.
 pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
-    let (case, failure, steps) = subject(&arguments.failing, out)?;
+    match Session::of_failing(&arguments.failing)? {
+        Some(session) => session.shrink(arguments, out),
+        None => shrink_case(subject(&arguments.failing, out)?, arguments, out),
+    }
+}
+
+/// Shrinks a failing run, as [`subject`] returns it, and writes the scenario.
+pub fn shrink_case(
+    (case, failure, steps): (Case, Option<Failure>, usize),
+    arguments: &Shrink,
+    out: &mut Out,
+) -> Result<Outcome, Problem> {
     let place = arguments.output.as_deref().map(probe).transpose()?;
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
@@ -95,7 +107,7 @@ impl Failing {
 ///
 /// Returns the run, the failure that the user selected, and the number of steps in the scenario.
 pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
-    let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property } = failing;
+    let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property, .. } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;
     let ready = if line::is_line(what) {
         if era.is_some() || seed.is_some() || !rule.is_empty() {
@@ -122,7 +134,7 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
 }
 
 /// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.
-fn probe(path: &Path) -> Result<&Path, Problem> {
+pub fn probe(path: &Path) -> Result<&Path, Problem> {
     if is_stream(path) {
         return Ok(path);
     }

@@ -4,6 +4,7 @@ use super::Outcome;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::replay::from_line;
+use super::session::Session;
 use crate::explore::found::{is_stream, write_whole};
 use crate::explore::line;
 use crate::recording::compare::play_kept;
@@ -35,8 +36,8 @@ The page is a single file that opens from disk and loads nothing else. Its URL i
 can send a link to that moment to a colleague who has the file.
 Exit codes: 0 the output is written (even if the run has violations), 2 bad input or a file cannot be written.")]
 pub struct View {
-    /// What to show: a scenario file, a built-in scenario's name, or a recording of a real cluster. You can also give
-    /// the arguments of a `trial replay era=…` line from `trial explore`.
+    /// What to show: a scenario file, a built-in scenario's name, a session file, or a recording of a real cluster. You
+    /// can also give the arguments of a `trial replay era=…` line from `trial explore`.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
     /// The release and seed of the run.
@@ -52,6 +53,9 @@ pub struct View {
     /// (`min.insync.replicas=1`).
     #[arg(long, value_name = "RELEASE|SETTING=VALUE")]
     pub beside: Option<String>,
+    /// For a session file with resets: the number of the cluster, from 1 [default: the first that fails, or the last].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = super::options::cluster)]
+    pub cluster: Option<u64>,
     /// The output file, or `-` for standard output. By default a page goes into a file named after the scenario, and
     /// other formats go to standard output.
     #[arg(short, long, value_name = "FILE")]
@@ -112,7 +116,8 @@ fn json_line(data: &serde_json::Value) -> String {
 
 /// Runs `trial view`.
 pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
-    let View { what, which: Which { era, seed }, overrides, settings, beside, output, format } = arguments;
+    let View { what, which: Which { era, seed }, overrides, settings, beside, cluster, output, format } =
+        arguments;
     let (rule, set) = (&overrides.rule, &settings.set);
     let place = match (output, format) {
         (Some(place), _) if place.as_os_str() == "-" => None,
@@ -127,7 +132,17 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
             .help("remove `--format`, or remove `--beside` and write each of the two runs to its own file"));
     }
     let is_plain = beside.is_none() && era.is_none() && seed.is_none() && rule.is_empty() && set.is_empty();
-    let text = if line::is_line(what) {
+    let others = [
+        ("--era", era.is_some()),
+        ("--seed", seed.is_some()),
+        ("--rule", !rule.is_empty()),
+        ("--set", !set.is_empty()),
+        ("--beside", beside.is_some()),
+    ];
+    let text = if let Some(session) = Session::open(what, *cluster, &others)? {
+        let snapshot = session.to_view(out)?;
+        format.write(&ViewModel::of_run(&snapshot.ready, &snapshot.result), None)
+    } else if line::is_line(what) {
         if !is_plain {
             return Err(Problem::new(
                 "--era, --seed, --rule, --set and --beside cannot be used when the run is given as \

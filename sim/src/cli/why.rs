@@ -3,19 +3,39 @@
 use super::Outcome;
 use super::args::{Format, Why as Arguments};
 use super::out::Out;
+use super::session::Session;
 use super::shrink::subject;
 use crate::processors::Processors;
 use crate::scenario::problem::Problem;
 use crate::shrink::{Diagnosis, diagnosis};
+use crate::why::Support;
 use crate::why::case::Case;
 use crate::why::chances::chances;
+use crate::why::failure::Failure;
 use crate::why::otherwise::{needed, rules, steps};
 use crate::why::report::{Why, supported_data, supported_text};
 use crate::why::slice::slice;
 
 /// Runs `trial why`.
 pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
+    if let Some(session) = Session::of_failing(&arguments.failing)? {
+        return session.why(arguments, out);
+    }
     let (case, failure, _) = subject(&arguments.failing, out)?;
+    let (why, support) = analyse(case, failure, arguments)?;
+    match arguments.format {
+        Format::Text => out.text(&supported_text(&why, support.as_ref())),
+        Format::Json => out.line(&supported_data(&why, support.as_ref()).to_string()),
+    }
+    Ok(Outcome::AsExpected)
+}
+
+/// Analyses the failure of a test case. Also returns the results of the reruns that confirmed its cause.
+pub fn analyse(
+    case: Case,
+    failure: Option<Failure>,
+    arguments: &Arguments,
+) -> Result<(Why, Option<Support>), Problem> {
     let diagnosed = diagnosis(&case, failure.as_ref());
     let Diagnosis { failure, reason, support, events } =
         diagnosed.map_err(|problem| problem.help(arguments.failing.place()))?;
@@ -27,10 +47,5 @@ pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
         0 => Vec::new(),
         futures => chances(&case, &failure, budget, (arguments.moments, futures), &Processors)?,
     };
-    let why = Why { case, failure, reason, slice, rules, steps, chances };
-    match arguments.format {
-        Format::Text => out.text(&supported_text(&why, support.as_ref())),
-        Format::Json => out.line(&supported_data(&why, support.as_ref()).to_string()),
-    }
-    Ok(Outcome::AsExpected)
+    Ok((Why { case, failure, reason, slice, rules, steps, chances }, support))
 }

@@ -14,6 +14,7 @@ mod ports;
 mod server;
 
 use crate::scenario::problem::Problem;
+use crate::session::record::Writer;
 use crate::session::{self, Setup, Snapshot};
 use access::Access;
 use bytes::Bytes;
@@ -22,6 +23,7 @@ use server::{End, Notice, Server};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Sender};
@@ -41,6 +43,8 @@ pub(crate) struct Options {
     pub token: Option<String>,
     /// The resident memory, in bytes, at which new records and partitions are refused.
     pub memory: u64,
+    /// The file to which the session is written, and its largest size in bytes.
+    pub record: Option<(PathBuf, u64)>,
     /// The user's command and its arguments. If there is one, the server ends when it does.
     pub command: Vec<OsString>,
 }
@@ -93,7 +97,7 @@ pub(crate) enum Stopped {
 /// Serves the cluster of `setup`, whose `brokers` get their addresses here, until a signal arrives or the command ends.
 ///
 /// # Errors
-/// If a port cannot be bound, or the cluster or the command does not start.
+/// If a port cannot be bound, the session file cannot be created, or the cluster or the command does not start.
 pub(crate) fn serve(
     mut setup: Setup,
     brokers: &[BrokerId],
@@ -105,6 +109,7 @@ pub(crate) fn serve(
     let (sender, messages) = mpsc::channel();
     let Listening { ports, bootstrap, control } =
         listen(&mut setup, brokers, options, runtime.handle(), &sender)?;
+    let mut writer = options.record.as_ref().map(|(path, limit)| Writer::create(path, *limit)).transpose()?;
     let (stop, stopped) = oneshot::channel::<()>();
     let handle = runtime.handle().clone();
     // The end of the runtime closes all sockets, and kills the command if it is still running.
@@ -126,7 +131,10 @@ pub(crate) fn serve(
             },
         };
         let mut server = Server::new(&messages, &ports, options.memory, &mut notify);
-        let snapshot = session::run(&setup, &|_| (), &mut server);
+        let snapshot = match &mut writer {
+            Some(writer) => writer.record(&setup, &|_| (), &mut server),
+            None => session::run(&setup, &|_| (), &mut server),
+        };
         let end = server.finish();
         match &snapshot {
             Ok(snapshot) => tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))) }),

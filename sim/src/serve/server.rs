@@ -235,6 +235,7 @@ impl Outside for Server<'_> {
                 };
                 answer.send(self.lists.remove(&id).expect("a list of steps has a caller"));
             }
+            Output::Warning(warning) => (self.notify)(Notice::Warning(warning)),
             Output::Reported(outcome) => {
                 let caller = self.reporter.take().expect("a report has a caller");
                 let invalid = |message: String| Answer::error(StatusCode::BAD_REQUEST, &message);

@@ -2,9 +2,10 @@
 //! into its outputs.
 
 use super::heartbeats::Heartbeats;
-use super::{Input, Next, Output, Outside, Setup};
+use super::{Input, Next, Observed, Output, Outside, Setup};
 use crate::kernel::external::ExternalEvent;
 use crate::scenario::run::live::{Driver, Inspection, ListError, Stepped};
+use crate::scenario::step::Step;
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::Span;
 use crate::trace::recorder::Voice;
@@ -122,6 +123,7 @@ impl<'a> Front<'a> {
         let connection = self.connections.get_mut(&simulated).expect("both tables have every connection");
         connection.calls.push_back((call.pending, call.requests.len()));
         for (version, request) in call.requests {
+            self.outside.observe(world, Observed::Request { client_id: &call.client_id, request: &request });
             self.heartbeats.on_request(simulated, connection.ends, &request);
             world.send_external(simulated, version, request);
         }
@@ -177,6 +179,7 @@ impl Driver for Front<'_> {
             }
             let heartbeat = self.heartbeats.next_round();
             if world.step_unfollowed(until.min(self.horizon).min(heartbeat)).is_some() {
+                self.outside.observe(world, Observed::Event);
                 return Stepped::Event;
             }
             let now = world.now();
@@ -211,6 +214,10 @@ impl Driver for Front<'_> {
 
     fn take_list(&mut self) -> Option<(u64, String)> {
         self.lists.pop_front()
+    }
+
+    fn on_step(&mut self, world: &World, step: &Step) {
+        self.outside.observe(world, Observed::Step(step));
     }
 
     fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>) {

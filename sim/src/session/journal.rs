@@ -1,6 +1,7 @@
 //! The inputs of a session, and their replay without clients.
 
-use super::{Input, Inspection, Next, Output, Outside, Setup, Snapshot};
+use super::record::Writer;
+use super::{Input, Inspection, Next, Observed, Output, Outside, Setup, Snapshot};
 use crate::scenario::problem::Problem;
 use crate::scenario::validate::ValidScenario;
 use crate::world::World;
@@ -17,9 +18,15 @@ pub(crate) struct Journal {
     pub end: Time,
 }
 
+/// A function that follows a replay.
+pub(crate) type Observer<'a> = &'a mut dyn FnMut(&World, Observed<'_>);
+
 /// An [`Outside`] that provides the inputs of a journal, and lets virtual time pass as fast as possible.
-pub(super) struct Player<'a> {
+pub(super) struct Player<'a, 'observer> {
     journal: &'a Journal,
+    observer: Observer<'observer>,
+    /// The last [`Output::Warning`].
+    warning: Option<String>,
     /// The number of inputs that were provided.
     pub played: usize,
     /// The connections that the cluster has closed. A journal has later frames for them only if it was shrunk, or if
@@ -33,17 +40,37 @@ impl Journal {
     /// # Errors
     /// If the scenario is invalid, or its cluster does not start.
     pub fn replay(&self, prepare: &dyn Fn(&mut World)) -> Result<Snapshot, Problem> {
-        super::run(&self.setup, prepare, &mut Player::new(self))
+        self.replay_observed(prepare, &mut |_, _| ())
+    }
+
+    /// Repeats the session like [`Journal::replay`], and shows `observer` what happens in it.
+    pub fn replay_observed(
+        &self,
+        prepare: &dyn Fn(&mut World),
+        observer: Observer<'_>,
+    ) -> Result<Snapshot, Problem> {
+        super::run(&self.setup, prepare, &mut Player::new(self, observer))
+    }
+
+    /// Repeats the session, and writes it with the hashes of this replay.
+    ///
+    /// # Errors
+    /// If the session does not start, or the file cannot be written.
+    pub fn write(&self, writer: &mut Writer) -> Result<(), Problem> {
+        let observer: Observer<'_> = &mut |_, _| ();
+        let mut player = Player::new(self, observer);
+        writer.record(&self.setup, &|_| (), &mut player)?;
+        player.warning.map_or(Ok(()), |warning| Err(Problem::new(warning)))
     }
 }
 
-impl Player<'_> {
-    pub fn new(journal: &Journal) -> Player<'_> {
-        Player { journal, played: 0, closed: BTreeSet::new() }
+impl<'a, 'observer> Player<'a, 'observer> {
+    pub fn new(journal: &'a Journal, observer: Observer<'observer>) -> Player<'a, 'observer> {
+        Player { journal, observer, warning: None, played: 0, closed: BTreeSet::new() }
     }
 }
 
-impl Outside for Player<'_> {
+impl Outside for Player<'_, '_> {
     fn next(&mut self, now: Time, _: Time) -> Next {
         while let Some((at, input)) = self.journal.inputs.get(self.played) {
             if now < *at {
@@ -58,10 +85,16 @@ impl Outside for Player<'_> {
     }
 
     fn output(&mut self, output: Output) {
-        if let Output::Close { connection, .. } = output {
-            self.closed.insert(connection);
+        match output {
+            Output::Close { connection, .. } => _ = self.closed.insert(connection),
+            Output::Warning(warning) => self.warning = Some(warning),
+            _ => {}
         }
     }
 
     fn inspect(&mut self, _: &ValidScenario, _: &Inspection<'_, '_>) {}
+
+    fn observe(&mut self, world: &World, observed: Observed<'_>) {
+        (self.observer)(world, observed);
+    }
 }

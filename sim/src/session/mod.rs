@@ -6,11 +6,18 @@
 //! An input is applied only when no event is due at or before the current time. The session therefore does not depend
 //! on the sizes of the steps in which time has passed.
 
+pub(crate) mod failure;
+pub(crate) mod file;
 mod front;
 mod heartbeats;
 pub(crate) mod journal;
+pub(crate) mod lift;
+pub(crate) mod record;
+pub(crate) mod replay;
+pub(crate) mod shrink;
 pub(crate) mod state;
 pub(crate) mod verdict;
+pub(crate) mod why;
 
 pub(crate) use crate::scenario::run::live::{Inspection, ListError};
 pub(crate) use verdict::RecordId;
@@ -21,11 +28,13 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::RunResult;
 use crate::scenario::run::live::run_live;
 use crate::scenario::source::Source;
+use crate::scenario::step::Step;
 use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::world::World;
 use bytes::Bytes;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
+use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -78,6 +87,19 @@ pub(crate) enum Output {
     StepsDone { id: u64, outcome: Result<Vec<String>, ListError> },
     /// An application's report was accepted, or was invalid.
     Reported(Result<(), String>),
+    /// Something that the user must know, such as that recording has stopped.
+    Warning(String),
+}
+
+/// Something that happens inside a session.
+#[derive(Copy, Clone)]
+pub(crate) enum Observed<'a> {
+    /// The cluster has handled an event.
+    Event,
+    /// A real client sends a request.
+    Request { client_id: &'a Arc<str>, request: &'a Request },
+    /// A step is about to be executed. Steps that only wait, and the steps inside `when`, are left out.
+    Step(&'a Step),
 }
 
 /// What a session does next.
@@ -99,6 +121,8 @@ pub(crate) trait Outside {
     fn output(&mut self, output: Output);
     /// Looks at the session, which does not change it.
     fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>);
+    /// Follows the session, which does not change it.
+    fn observe(&mut self, _: &World, _: Observed<'_>) {}
 }
 
 /// A session as if it ended now.

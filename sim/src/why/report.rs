@@ -66,8 +66,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
         String::new(),
         "What led to the failure".to_owned(),
     ];
-    let width = why.slice.told.iter().map(|told| told.who.chars().count()).max().unwrap_or(0);
-    lines.extend(why.slice.told.iter().map(|told| line(told, width)));
+    lines.extend(told_lines(&why.slice.told));
     lines.push(String::new());
     lines.push("Cause".to_owned());
     let mut cause = sentences(&why.failure, &why.reason, &why.case.release.to_string());
@@ -81,6 +80,20 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
         lines.extend(plot(why));
     }
     lines.join("\n") + "\n"
+}
+
+/// Formats the events that led to a failure as lines of the report.
+pub(crate) fn told_lines(told: &[Told]) -> Vec<String> {
+    let width = told.iter().map(|told| told.who.chars().count()).max().unwrap_or(0);
+    told.iter().map(|told| line(told, width)).collect()
+}
+
+/// Formats one of the events that led to a failure as JSON.
+pub(crate) fn told_data(told: &Told) -> Value {
+    json!({
+        "ms": told.at.millis(), "event": told.event.map(|event| event.0), "who": told.who, "text": told.text,
+        "rule": told.decided.map(|rule| json!({ "name": rule.rule, "value": rule.value })),
+    })
 }
 
 /// Formats one of the events that led to the failure as a line of the report.
@@ -219,7 +232,7 @@ fn indented(text: &str) -> Vec<String> {
 }
 
 /// Formats a scenario step briefly: its kind and its arguments, as named in the scenario file.
-fn in_words(step: &Step) -> String {
+pub(crate) fn in_words(step: &Step) -> String {
     let value = serde_json::to_value(step).expect("a step serializes to JSON");
     let entry = value.as_object().and_then(|entries| entries.iter().next());
     match entry {
@@ -305,12 +318,6 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
             "failures_without_fix": support.without_fix, "failures_with_fix": support.with_fix,
         })
     });
-    let told = |told: &Told| {
-        json!({
-            "ms": told.at.millis(), "event": told.event.map(|event| event.0), "who": told.who, "text": told.text,
-            "rule": told.decided.map(|rule| json!({ "name": rule.rule, "value": rule.value })),
-        })
-    };
     let ruled = |ruled: &Ruled| {
         let change = &ruled.change;
         json!({
@@ -350,7 +357,7 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
     json!({
         "failure": why.failure.name(), "era": why.case.release.to_string(), "seed": why.case.seed, "reason": reason,
         "record": why.slice.record, "support": support,
-        "slice": why.slice.told.iter().map(told).collect::<Vec<_>>(),
+        "slice": why.slice.told.iter().map(told_data).collect::<Vec<_>>(),
         "rules": why.rules.iter().map(ruled).collect::<Vec<_>>(),
         "steps": why.steps.iter().map(spared).collect::<Vec<_>>(),
         "chances": why.chances.iter().map(chance).collect::<Vec<_>>(),

@@ -38,6 +38,8 @@ pub(crate) trait Driver {
     fn has_list(&self) -> bool;
     /// Returns the id and the JSON text of the next list of steps.
     fn take_list(&mut self) -> Option<(u64, String)>;
+    /// Called before a step of a list is executed, unless the step only waits.
+    fn on_step(&mut self, world: &World, step: &Step);
     /// Receives the outcome of a list, with warnings if it succeeded.
     fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>);
     /// Lets virtual time pass at once until `until`. The group members of the nodes `expire` send no heartbeats meanwhile.
@@ -353,6 +355,7 @@ impl<'a> Runner<'a> {
                         path,
                     ));
                 }
+                self.live.as_mut().expect("the run is live").driver.on_step(&self.world, step);
                 self.attempt(step, path.clone(), false)?;
                 None
             }

@@ -1,0 +1,319 @@
+//! `trial replay`, `view`, `why` and `shrink` for a session file, which `trial serve --record` has written.
+
+use super::Outcome;
+use super::args::{Failing, Format, Replay, Shrink, Why};
+use super::disks::Disks;
+use super::out::Out;
+use crate::jobs::Watch;
+use crate::scenario::problem::Problem;
+use crate::scenario::report;
+use crate::scenario::run::RunResult;
+use crate::session::failure::SessionFailure;
+use crate::session::file::{Ending, Recorded, SessionFile, is_session};
+use crate::session::journal::{Journal, Observer};
+use crate::session::lift::{NotLifted, lift};
+use crate::session::replay::Replayed;
+use crate::session::shrink::Part;
+use crate::session::verdict::Verdict;
+use crate::session::{self, Snapshot};
+use crate::trace::layout::{PAGE, counted, harmless, wrapped};
+use crate::why::case::Case;
+use crate::why::failure::Failure;
+use crate::why::report::{supported_data, supported_text, told_data, told_lines};
+use crate::world::World;
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+/// A session file, and the cluster that the user has selected.
+pub struct Session {
+    path: PathBuf,
+    file: SessionFile,
+    /// The index of the cluster that `--cluster` names.
+    selected: Option<usize>,
+}
+
+impl Session {
+    /// Reads the session file that the arguments `what` name. Returns `None` if they name something else. `others` has
+    /// the options that do not apply to a session, each with whether it is given.
+    pub fn open(
+        what: &[String],
+        cluster: Option<u64>,
+        others: &[(&str, bool)],
+    ) -> Result<Option<Session>, Problem> {
+        let path = Path::new(&what[0]);
+        let name = path.display();
+        if !is_session(path) {
+            return match cluster {
+                None => Ok(None),
+                Some(_) => Err(only_for_sessions("--cluster", what)),
+            };
+        }
+        if let Some((option, _)) = others.iter().find(|(_, is_given)| *is_given) {
+            return Err(Problem::new(format!(
+                "{name} is a session file, to which `{option}` does not apply"
+            )));
+        }
+        if what.len() > 1 {
+            return Err(Problem::new(format!("expected one session file, but `{}` follows {name}", what[1])));
+        }
+        let file = SessionFile::read(path)?;
+        let count = file.clusters.len() as u64;
+        if let Some(number) = cluster.filter(|number| *number > count) {
+            let count = counted(count, "cluster", "clusters");
+            return Err(Problem::new(format!("`--cluster {number}`: {name} has only {count}")));
+        }
+        Ok(Some(Session { path: path.to_owned(), file, selected: cluster.map(|number| number as usize - 1) }))
+    }
+
+    /// Opens the session that `trial shrink` or `trial why` is given, if it is given one.
+    pub fn of_failing(failing: &Failing) -> Result<Option<Session>, Problem> {
+        let others = [
+            ("--era", failing.which.era.is_some()),
+            ("--seed", failing.which.seed.is_some()),
+            ("--rule", !failing.overrides.rule.is_empty()),
+        ];
+        Session::open(&failing.what, failing.cluster, &others)
+    }
+
+    /// Replays one cluster, and warns if its recording is incomplete.
+    fn replay_cluster(
+        &self,
+        index: usize,
+        prepare: &dyn Fn(&mut World),
+        observer: Observer<'_>,
+        out: &Out,
+    ) -> Result<Replayed, Problem> {
+        let (name, cluster) = (self.path.display(), &self.file.clusters[index]);
+        let replayed =
+            cluster.replay(prepare, observer).map_err(|problem| problem.help(format!("in {name}")))?;
+        let reason = match cluster.ending {
+            Ending::Complete(_) => return Ok(replayed),
+            Ending::Limit => "recording stopped at the size limit",
+            Ending::Cut => "the file is cut off, for example because the server was killed",
+        };
+        let end = replayed.snapshot.result.virtual_millis();
+        out.error(&format!(
+            "warning: {name}: {reason}. The replay ends at its last whole entry, at {end} ms\n"
+        ));
+        Ok(replayed)
+    }
+
+    /// Describes where a replay differs from the recording, if it does.
+    fn difference(&self, replayed: &Replayed) -> Option<String> {
+        let (difference, version) = (replayed.difference.as_ref()?, &self.file.version);
+        Some(match version == env!("CARGO_PKG_VERSION") {
+            true => difference.to_string(),
+            false => {
+                format!("{difference}. Trial {version} recorded the session; replay it with that version")
+            }
+        })
+    }
+
+    /// Replays the selected cluster, or else the first that has the failure `asked` or any failure, or else the last.
+    fn replay_one(
+        &self,
+        asked: Option<&Failure>,
+        prepare: &dyn Fn(&mut World),
+        observer: Observer<'_>,
+        out: &Out,
+    ) -> Result<(&Recorded, Snapshot), Problem> {
+        let clusters = &self.file.clusters;
+        let fails = |cluster: &Recorded| {
+            let snapshot = cluster.journal.replay(&|_| ());
+            snapshot.is_ok_and(|snapshot| SessionFailure::of(&snapshot.result, asked).is_ok())
+        };
+        let last = clusters.len() - 1;
+        let index = self.selected.or_else(|| clusters[..last].iter().position(fails)).unwrap_or(last);
+        if self.selected.is_none() && last > 0 {
+            let (number, count) = (index + 1, clusters.len());
+            out.error(&format!("note: this is cluster {number} of {count}; `--cluster N` selects another\n"));
+        }
+        let replayed = self.replay_cluster(index, prepare, observer, out)?;
+        out.warnings(self.difference(&replayed).map(|text| format!("warning: {text}")).as_slice());
+        Ok((&clusters[index], replayed.snapshot))
+    }
+
+    /// Replays the cluster that `trial view` shows.
+    pub fn to_view(&self, out: &Out) -> Result<Snapshot, Problem> {
+        Ok(self.replay_one(None, &World::keep_moments, &mut |_, _| (), out)?.1)
+    }
+
+    /// Replays the cluster that `trial shrink` or `trial why` examines, and returns it with its failure.
+    fn failing(
+        &self,
+        failing: &Failing,
+        observer: Observer<'_>,
+        out: &Out,
+    ) -> Result<(&Journal, RunResult, SessionFailure), Problem> {
+        let asked = failing.property.as_deref().map(Failure::named).transpose()?;
+        let (cluster, Snapshot { result, .. }) = self.replay_one(asked.as_ref(), &|_| (), observer, out)?;
+        let failure =
+            SessionFailure::of(&result, asked.as_ref()).map_err(|problem| problem.help(failing.place()))?;
+        Ok((&cluster.journal, result, failure))
+    }
+
+    /// Runs `trial replay`.
+    pub fn replay(&self, arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
+        let count = self.file.clusters.len();
+        let indexes = self.selected.map_or(0..count, |index| index..index + 1);
+        if arguments.disks.is_some() && indexes.len() > 1 {
+            return Err(Problem::new(format!("`--disks` writes one cluster, but the session has {count}"))
+                .help("select one with `--cluster N`"));
+        }
+        let disks = arguments.disks.as_ref().map(|folder| Disks::prepare(folder, false, out)).transpose()?;
+        let mut outcome = Outcome::AsExpected;
+        for index in indexes {
+            let replayed = self.replay_cluster(index, &|_| (), &mut |_, _| (), out)?;
+            let Snapshot { ready, result } = &replayed.snapshot;
+            disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
+            let verdict = Verdict::of(&replayed.snapshot);
+            if !verdict.is_ok() || replayed.difference.is_some() {
+                outcome = Outcome::Differs;
+            }
+            let (ending, recorded_hash) = match self.file.clusters[index].ending {
+                Ending::Complete(hashes) => ("complete", Some(format!("{:016x}", hashes.events))),
+                Ending::Limit => ("limit", None),
+                Ending::Cut => ("cut", None),
+            };
+            if arguments.format == Format::Json {
+                let fields = json!({
+                    "cluster": index + 1, "clusters": count, "recorded_by": self.file.version, "ending": ending,
+                    "recorded_hash": recorded_hash, "difference": replayed.difference, "events": result.events,
+                    "virtual_ms": result.virtual_millis(), "verdict": verdict,
+                });
+                out.line(&harmless(&super::one_run::json_of_run(ready, result, fields)));
+                continue;
+            }
+            if count > 1 {
+                out.line(&format!("cluster {} of {count}", index + 1));
+            }
+            let story = report::story_until(ready, result, arguments.zoom, out.color());
+            super::replay::print_story(&story, arguments, out);
+            out.line("");
+            verdict.lines().iter().for_each(|line| out.line(line));
+            out.line(&super::run::hash_line(ready, result));
+            out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
+                Some(_) => "the replay has the recorded hash".to_owned(),
+                None => "the replay has the recorded hashes up to the last checkpoint".to_owned(),
+            }));
+        }
+        Ok(outcome)
+    }
+
+    /// Runs `trial why`.
+    pub fn why(&self, arguments: &Why, out: &mut Out) -> Result<Outcome, Problem> {
+        let mut history = session::why::History::default();
+        let (journal, result, failure) =
+            self.failing(&arguments.failing, &mut |world, observed| history.observe(world, observed), out)?;
+        let told = history.led_to(&result, &failure);
+        let lifted = match lifted(&[journal], &failure) {
+            Ok((case, failure)) => Ok(super::why::analyse(case, Some(failure), arguments)?),
+            Err(reason) => Err(reason),
+        };
+        if arguments.format == Format::Json {
+            let data = json!({
+                "failure": failure.name(), "era": result.era.to_string(), "seed": result.seed,
+                "slice": told.iter().map(told_data).collect::<Vec<_>>(),
+                "scenario": lifted.as_ref().ok().map(|(why, support)| supported_data(why, support.as_ref())),
+                "no_scenario": lifted.as_ref().err(),
+            });
+            out.line(&harmless(&data.to_string()));
+            return Ok(Outcome::AsExpected);
+        }
+        out.line(&format!(
+            "Failure of the session in Kafka {} with seed {}: {failure}",
+            result.era, result.seed
+        ));
+        out.line("\nWhat led to the failure");
+        told_lines(&told).iter().for_each(|line| out.line(line));
+        out.line("");
+        let limit = "Recorded frames cannot react to a changed cluster, so the session does not show what would have \
+            prevented the failure.";
+        let source = "The rest of this report is about another run with the same failure: a scenario in which \
+            built-in clients replace the real ones.";
+        let paragraph = format!("{limit} {}", lifted.as_ref().err().map_or(source, String::as_str));
+        wrapped(&paragraph, PAGE).iter().for_each(|line| out.line(line));
+        if let Ok((why, support)) = &lifted {
+            out.text(&format!("\n{}", supported_text(why, support.as_ref())));
+        }
+        Ok(Outcome::AsExpected)
+    }
+
+    /// Runs `trial shrink`.
+    pub fn shrink(&self, arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
+        arguments.output.as_deref().map(super::shrink::probe).transpose()?;
+        let (journal, _, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
+        let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
+        let path = PathBuf::from(format!("{stem}-shrunk.session"));
+        let mut writer = session::record::Writer::create(&path, u64::MAX)?;
+        let (watch, mut replays, mut is_cut_short) = (Watch::start(), 0, false);
+        let smaller = session::shrink::shrink(journal, &failure, &mut || {
+            replays += 1;
+            is_cut_short |= replays > arguments.tries || watch.elapsed() >= arguments.budget;
+            !is_cut_short
+        });
+        smaller.write(&mut writer)?;
+        // Standard output is reserved for the scenario.
+        let say = |text: &str| wrapped(text, PAGE).iter().for_each(|line| out.error(&format!("{line}\n")));
+        say(&format!("{failure}: the session is shrunk to {} from {}", size(&smaller), size(journal)));
+        if is_cut_short {
+            say("shrinking reached its limit (--budget or --tries), so a smaller failing session may exist");
+        }
+        say(&format!("written to {}", path.display()));
+        match lifted(&[&smaller, journal], &failure) {
+            Ok((case, failure)) => {
+                say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
+                let steps = case.plan.steps.len();
+                super::shrink::shrink_case((case, Some(failure), steps), arguments, out)
+            }
+            Err(reason) => {
+                say(&format!("{reason} No scenario is written."));
+                Ok(Outcome::AsExpected)
+            }
+        }
+    }
+}
+
+/// Returns the error for an option that is given with something other than a session file.
+pub fn only_for_sessions(option: &str, what: &[String]) -> Problem {
+    Problem::new(format!("`{option}` applies only to a session file, and `{}` is not one", what.join(" ")))
+        .help("`trial serve --record FILE` writes a session file")
+}
+
+/// Returns a scenario with the failure, from the first of `journals` that gives one. The error says why there is none.
+fn lifted(journals: &[&Journal], failure: &SessionFailure) -> Result<(Case, Failure), String> {
+    let SessionFailure::Cluster(failure, _) = failure else {
+        return Err("The failure depends on the application, which a scenario does not have.".to_owned());
+    };
+    let mut reason = String::new();
+    for journal in journals {
+        reason = match lift(journal, failure) {
+            Ok(case) => return Ok((case, failure.clone())),
+            Err(NotLifted::Passes) => {
+                "The failure does not occur in a scenario with built-in clients, so it \
+                depends on the real clients or on their exact timing."
+                    .to_owned()
+            }
+            Err(NotLifted::Invalid(problem)) => {
+                format!(
+                    "The session cannot be turned into a scenario with built-in clients: {}.",
+                    problem.what
+                )
+            }
+        };
+    }
+    Err(reason)
+}
+
+/// Describes the size of a session.
+fn size(journal: &Journal) -> String {
+    let parts = journal.parts();
+    let clients = parts.iter().filter(|part| matches!(part, Part::Client(_))).count();
+    format!(
+        "{}, {}, {} and {} ms",
+        counted(clients as u64, "client", "clients"),
+        counted((parts.len() - clients) as u64, "list of steps", "lists of steps"),
+        counted(journal.inputs.len() as u64, "input", "inputs"),
+        journal.end.millis()
+    )
+}
