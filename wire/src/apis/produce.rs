@@ -3,8 +3,8 @@
 //! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the refusal
 //! appears in the story.
 //!
-//! Left out: the record errors and the error message of version 8 (KIP-467); writes to internal topics with the
-//! `client.id` `__admin_client`.
+//! Left out: the error message of version 8, and its record errors other than a missing key (KIP-467); writes to
+//! internal topics with the `client.id` `__admin_client`.
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, keep_last};
@@ -13,12 +13,14 @@ use crate::context::Context;
 use crate::value::Struct;
 use kafka::era::Release;
 use kafka::error::{ErrorCode, KafkaError};
+use kafka::ids::TopicPartition;
 use kafka::log::ClientRecords;
 use kafka::log::batch::RecordSet;
 use kafka::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
 use kafka::messages::{ApiKey, Response};
 use kafka::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 const REQUEST: Layout = Layout {
     topics: "TopicData",
@@ -38,6 +40,9 @@ const CHECKS_SINGLE_PRODUCER: &[(Release, Release)] = &[(Release::new(3, 6, 0), 
 const HIDES_STORAGE_ERROR: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 8, 0))];
 /// The releases that have the error code INVALID_RECORD.
 const HAS_INVALID_RECORD: &[(Release, Release)] = &[(Release::new(2, 4, 0), Release::NEXT)];
+
+/// The most record errors in one response. The limit keeps a small compressed request from causing a huge response.
+const MOST_RECORD_ERRORS: usize = 10_000;
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let (version, release) = (context.version, context.release);
@@ -87,8 +92,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         };
         partitions.push((partition, records.unwrap_or_else(RecordSet::refused)));
     }
-    let is_refused = |records: &RecordSet| records.entries()[0].refusal().is_some();
-    let refused: Vec<bool> = partitions.iter().map(|(_, records)| is_refused(records)).collect();
+    let sent: Vec<RecordSet> = partitions.iter().map(|(_, records)| records.clone()).collect();
     let produce = ProduceRequest {
         transactional_id,
         acks: acks.unwrap_or(Acks::Leader),
@@ -97,7 +101,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         topic_ids: topic_ids.into_iter().collect(),
     };
     let respond = move |mut responses: Vec<Response>, context: &mut Context<'_>| match responses.pop() {
-        Some(Response::Produce(response)) => Ok(Some(respond(requested, response, refused, context))),
+        Some(Response::Produce(response)) => Ok(Some(respond(requested, response, sent, context))),
         _ => match requested.iter().find_map(|one| one.partition.err()) {
             Some(error) => Err(Refusal::new(format!("a Produce request with acks=0 failed with {error:?}"))),
             None => Ok(None),
@@ -106,21 +110,29 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     Ok(Translation { requests: vec![produce.into()], respond: Box::new(respond) })
 }
 
-/// `refused` says for each partition of the broker's response whether its records were replaced with a placeholder.
+/// `sent` has the records, or their placeholder, for each partition of the broker's response.
 fn respond(
     requested: Vec<Requested>,
     response: ProduceResponse,
-    refused: Vec<bool>,
+    sent: Vec<RecordSet>,
     context: &Context<'_>,
 ) -> Struct {
     let mut leaders = Leaders::default();
-    let outcomes = response.partitions.into_iter().zip(refused);
+    let outcomes = response.partitions.into_iter().zip(sent);
+    let mut errors_left = MOST_RECORD_ERRORS;
     let topics = RESPONSE.write_in_order(requested, outcomes, |one, outcome| match outcome {
         Err(error) => fields! { ErrorCode: error, BaseOffset: -1 },
         Ok((
-            ProduceOutcome { result, log_append_time, log_start_offset, current_leader, .. },
-            is_refused,
+            ProduceOutcome { partition, result, log_append_time, log_start_offset, current_leader },
+            records,
         )) => {
+            let is_refused = records.entries()[0].refusal().is_some();
+            // The leader returns INVALID_RECORD for well-formed records only if the topic requires keys.
+            let record_errors = match !is_refused && result == Err(KafkaError::InvalidRecord) {
+                true => missing_keys(&records, partition, errors_left),
+                false => Vec::new(),
+            };
+            errors_left -= record_errors.len();
             let error = result.err().map(|error| as_sent(error, is_refused, context));
             let current_leader = current_leader.filter(|_| error == Some(KafkaError::NotLeaderOrFollower));
             fields! {
@@ -128,6 +140,7 @@ fn respond(
                 BaseOffset: result.map_or(-1, |offset| offset.0),
                 LogAppendTimeMs: log_append_time.map(|time| time.0),
                 LogStartOffset: log_start_offset,
+                RecordErrors: record_errors,
                 CurrentLeader: current_leader.map(|current| leaders.add(current)),
             }
         }
@@ -136,6 +149,17 @@ fn respond(
         ThrottleTimeMs: i32::try_from(response.throttle_time.millis()).unwrap_or(i32::MAX),
         NodeEndpoints: leaders.endpoints(context),
     })
+}
+
+/// Returns a record error for each record without a key, up to `most`. Clients use these errors to tell the invalid
+/// records from the others in the rejected batch.
+fn missing_keys(set: &RecordSet, partition: TopicPartition, most: usize) -> Vec<Struct> {
+    let message: Arc<str> =
+        format!("Compacted topic cannot accept message without key in topic partition {partition}").into();
+    let records = set.entries().iter().flat_map(|batch| batch.records().flatten());
+    let without_key = (0_i32..).zip(records).filter(|(_, record)| record.key.is_none());
+    let error = |index: i32| fields! { BatchIndex: index, BatchIndexErrorMessage: message.clone() };
+    without_key.take(most).map(|(index, _)| error(index)).collect()
 }
 
 /// Returns the error that Kafka sends in this version for an error of the simulated broker.

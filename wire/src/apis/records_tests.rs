@@ -156,6 +156,25 @@ fn produce_returns_the_error_codes_of_kafka() {
 }
 
 #[test]
+fn produce_names_the_records_that_a_compacted_topic_rejects() {
+    let rejected = |keys: &[Option<&'static str>], result| -> Vec<i32> {
+        let record = |key: &Option<&'static str>| {
+            (Timestamp(5), ProducerRecord { key: key.map(Into::into), value: None, headers: Vec::new() })
+        };
+        let set = RecordSet::build(MessageFormat::V2, &keys.iter().map(record).collect::<Vec<_>>());
+        let request = produce(1, ID, 0, bytes_of(&set));
+        let response = Client::new(ApiKey::Produce, "4.4", 10).call(request, appending(result));
+        let response = response.unwrap().unwrap();
+        let partition = &response.structs("Responses")[0].structs("PartitionResponses")[0];
+        partition.structs("RecordErrors").iter().map(|error| error.i32("BatchIndex")).collect()
+    };
+    let keys = [Some("a"), None, Some(""), None];
+    assert_eq!(rejected(&keys, Err(KafkaError::InvalidRecord)), [1, 3]);
+    assert!(rejected(&keys, Ok(Offset(0))).is_empty());
+    assert_eq!(rejected(&[None; 10_001], Err(KafkaError::InvalidRecord)).len(), 10_000);
+}
+
+#[test]
 fn produce_closes_the_connection_where_kafka_does() {
     let good = bytes_of(&record_set(MessageFormat::V2));
     let call = |release, version, request| {
