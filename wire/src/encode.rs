@@ -9,7 +9,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 /// The size from which bytes are shared instead of copied.
 const SHARED_FROM: usize = 1024;
 
-/// The API key of ApiVersions. Its response header never has tagged fields, so that a client of any version can read it.
+/// The API key of ApiVersions. Its response header never has tagged fields, so that every client can read it.
 const API_VERSIONS: i16 = 18;
 
 /// Returns the pieces of a response frame, beginning with its size.

@@ -13,9 +13,13 @@
 mod value;
 
 mod apis;
+#[cfg(test)]
+mod codec_tests;
 mod context;
 mod decode;
 mod encode;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
 mod schema;
 mod translator;
 

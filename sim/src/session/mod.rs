@@ -9,6 +9,8 @@
 pub(crate) mod failure;
 pub(crate) mod file;
 mod front;
+#[cfg(test)]
+mod fuzz_tests;
 mod heartbeats;
 pub(crate) mod journal;
 pub(crate) mod lift;
