@@ -51,14 +51,14 @@ struct PartitionStatus {
     /// Whether the DeleteRecords request is still waiting for this partition's low watermark to reach the requested
     /// offset.
     waits: bool,
+    /// Whether the broker knew the partition when the request arrived. Only then does the request watch it, because the
+    /// purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+    is_known: bool,
 }
 
 impl Delayed for DelayedDeleteRecords {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        // The purgatory indexes its watchers by partition number, and an unknown partition can have any number.
-        let known =
-            self.partitions.iter().filter(|it| it.outcome != Err(KafkaError::UnknownTopicOrPartition));
-        known.map(|status| status.partition)
+        self.partitions.iter().filter(|status| status.is_known).map(|status| status.partition)
     }
 }
 
@@ -90,7 +90,8 @@ impl ReplicaManager {
             let outcome = done.and_then(|_| self.low_watermark(tp));
             let required = done.unwrap_or(Offset::NONE);
             let waits = outcome.is_ok_and(|low_watermark| low_watermark < required);
-            partitions.push(PartitionStatus { partition: tp, required, outcome, waits });
+            let is_known = outcome != Err(KafkaError::UnknownTopicOrPartition);
+            partitions.push(PartitionStatus { partition: tp, required, outcome, waits, is_known });
         }
         let delayed = DelayedDeleteRecords { reply_to, partitions };
         if delayed.partitions.iter().any(|status| status.waits) {

@@ -94,6 +94,9 @@ struct PartitionStatus {
     waits: bool,
     /// Whether the Produce version is new enough for an error response to name the partition's current leader.
     names_leader: bool,
+    /// Whether the broker knew the partition when the request arrived. Only then does the request watch it, because the
+    /// purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+    is_known: bool,
 }
 
 /// The result of appending a producer's batch: either the batch was appended, or it is a duplicate. Both cases say
@@ -107,9 +110,7 @@ enum AppendResult {
 
 impl Delayed for DelayedProduce {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        // The purgatory indexes its watchers by partition number, and an unknown partition can have any number.
-        let outcomes = self.batches.iter().map(|batch| &batch.outcome);
-        outcomes.filter(|it| it.result != Err(KafkaError::UnknownTopicOrPartition)).map(|it| it.partition)
+        self.batches.iter().filter(|batch| batch.is_known).map(|batch| batch.outcome.partition)
     }
 }
 
@@ -312,6 +313,7 @@ impl ReplicaManager {
                 false => appended.map_or(Offset::NONE, |(_, next_offset, _)| next_offset),
             },
             waits: appended.is_ok(),
+            is_known: appended.is_ok() || self.hosted(tp).err() != Some(KafkaError::UnknownTopicOrPartition),
             names_leader: version >= NAMES_LEADER,
             outcome: ProduceOutcome {
                 partition: tp,

@@ -28,7 +28,7 @@ impl OperationId {
 
 /// A request that can wait in a purgatory (`DelayedOperation`).
 pub trait Delayed {
-    /// Returns the partitions that the request watches.
+    /// Returns the partitions that the request watches. They must not change while the request is in the purgatory.
     fn watched(&self) -> impl Iterator<Item = TopicPartition>;
 
     /// Returns the partitions that this request watches, if the client's next request will watch the same ones, as in a
