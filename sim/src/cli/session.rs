@@ -242,7 +242,7 @@ impl Session {
     /// Runs `trial shrink`.
     pub fn shrink(&self, arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
         arguments.output.as_deref().map(super::shrink::probe).transpose()?;
-        let (journal, _, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
+        let (journal, result, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
         let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
         let path = PathBuf::from(format!("{stem}-shrunk.session"));
         let mut writer = session::record::Writer::create(&path, u64::MAX)?;
@@ -252,10 +252,10 @@ impl Session {
             is_cut_short |= replays > arguments.tries || watch.elapsed() >= arguments.budget;
             !is_cut_short
         });
-        smaller.write(&mut writer)?;
+        let (after, before) = (size(&smaller, &smaller.write(&mut writer)?.result), size(journal, &result));
         // Standard output is reserved for the scenario.
         let say = |text: &str| wrapped(text, PAGE).iter().for_each(|line| out.error(&format!("{line}\n")));
-        say(&format!("{failure}: the session is shrunk to {} from {}", size(&smaller), size(journal)));
+        say(&format!("{failure}: the session is shrunk to {after} from {before}"));
         if is_cut_short {
             say("shrinking reached its limit (--budget or --tries), so a smaller failing session may exist");
         }
@@ -306,7 +306,7 @@ fn lifted(journals: &[&Journal], failure: &SessionFailure) -> Result<(Case, Fail
 }
 
 /// Describes the size of a session.
-fn size(journal: &Journal) -> String {
+fn size(journal: &Journal, result: &RunResult) -> String {
     let parts = journal.parts();
     let clients = parts.iter().filter(|part| matches!(part, Part::Client(_))).count();
     format!(
@@ -314,6 +314,6 @@ fn size(journal: &Journal) -> String {
         counted(clients as u64, "client", "clients"),
         counted((parts.len() - clients) as u64, "list of steps", "lists of steps"),
         counted(journal.inputs.len() as u64, "input", "inputs"),
-        journal.end.millis()
+        result.virtual_millis()
     )
 }

@@ -56,11 +56,11 @@ impl Journal {
     ///
     /// # Errors
     /// If the session does not start, or the file cannot be written.
-    pub fn write(&self, writer: &mut Writer) -> Result<(), Problem> {
+    pub fn write(&self, writer: &mut Writer) -> Result<Snapshot, Problem> {
         let observer: Observer<'_> = &mut |_, _| ();
         let mut player = Player::new(self, observer);
-        writer.record(&self.setup, &|_| (), &mut player)?;
-        player.warning.map_or(Ok(()), |warning| Err(Problem::new(warning)))
+        let snapshot = writer.record(&self.setup, &|_| (), &mut player)?;
+        player.warning.map_or(Ok(snapshot), |warning| Err(Problem::new(warning)))
     }
 }
 

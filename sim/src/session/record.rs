@@ -192,7 +192,7 @@ impl Outside for Recorder<'_> {
         if self.writer.is_recording() {
             self.responses.add(&output);
         }
-        // A cut file ends at its last entry. A checkpoint after a list of steps makes the replay include the whole list.
+        // A cut file ends at its last entry. A checkpoint after a list of steps lets the replay finish that list.
         let is_list_done = matches!(output, Output::StepsDone { .. });
         self.interval = self.interval.min(if is_list_done { Micros::ZERO } else { BUSY_INTERVAL });
         self.outside.output(output);

@@ -335,7 +335,7 @@ fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>;
 
 /// Returns whether a line of the run's event log is too common to help explain a failure. For example, a partition or
 /// replica goes online after every election.
-fn is_routine(line: &Line) -> bool {
+pub(crate) fn is_routine(line: &Line) -> bool {
     let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
     let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
     line.is_of(ROUTINE) || line.facts.iter().any(is_online)
@@ -366,7 +366,8 @@ fn chain(roots: &BTreeSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> BTre
     chain
 }
 
-fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
+/// Returns the line for the entry at `index` of the run's event log, which must be an event or a violation.
+pub(crate) fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
     let entry = index;
     match story {
         Entry::Line(line) => {

@@ -73,6 +73,7 @@ mod replica_placement;
 mod request_checks;
 mod rules_decide;
 mod serve;
+mod session_files;
 mod settings;
 mod shrink;
 mod slow_link;

@@ -16,11 +16,14 @@ use std::sync::Arc;
 /// The longest pause within a [`Burst`].
 const LONGEST_PAUSE: Micros = Micros(1_000_000);
 
-/// The most sends of one [`Burst`], the most records of one send, and the largest value. They keep the scenario quick to
-/// run. A faster producer is replaced by one with these rates.
+/// The most sends of one [`Burst`], the most records of one send, and the largest value. They keep the scenario quick
+/// to run. A faster producer is replaced by one with these rates.
 const MOST_SENDS: u64 = 200;
 const MOST_RECORDS: u64 = 20;
 const LARGEST_VALUE: u64 = 1000;
+
+/// The most sends of one [`Burst`] if its records have names.
+const MOST_NAMED_SENDS: u64 = 50;
 
 /// Returns whether a partition exists and is not internal.
 type IsUsable<'a> = &'a mut dyn FnMut(TopicPartition) -> bool;
@@ -52,12 +55,20 @@ struct Client {
 }
 
 /// The batches that one producer has sent to one partition without a long pause, a step or a transactional call.
+#[derive(Copy, Clone)]
 struct Burst {
     first: Time,
     last: Time,
     batches: u64,
     records: u64,
     bytes: u64,
+}
+
+/// Something that a built-in client does.
+enum Action {
+    Step(Value),
+    /// The producer with this index sends to a partition.
+    Sends(usize, TopicPartition, Burst),
 }
 
 pub(super) struct Clients {
@@ -73,8 +84,8 @@ pub(super) struct Clients {
     /// The partition, CRC and timestamp of each batch. A batch that is sent again is a retry.
     sent: BTreeSet<(TopicPartition, u32, i64)>,
     bursts: BTreeMap<(usize, TopicPartition), Burst>,
-    /// The steps of the clients. Those of one time are in order.
-    pub steps: Vec<(Time, Value)>,
+    /// The actions of one time are in order.
+    actions: Vec<(Time, Action)>,
 }
 
 impl Clients {
@@ -87,7 +98,7 @@ impl Clients {
             members: BTreeSet::new(),
             sent: BTreeSet::new(),
             bursts: BTreeMap::new(),
-            steps: Vec::new(),
+            actions: Vec::new(),
         }
     }
 
@@ -100,6 +111,16 @@ impl Clients {
             }
             (client.name.as_str(), settings)
         })
+    }
+
+    /// Returns the steps of the clients with their times. `has_names` says whether records have names.
+    pub fn steps(&self, has_names: bool) -> Vec<(Time, Value)> {
+        let mut named = has_names.then_some(0);
+        let step = |(at, action): &(Time, Action)| match action {
+            Action::Step(step) => (*at, step.clone()),
+            Action::Sends(index, to, burst) => (*at, burst.step(&self.all[*index].name, *to, named.as_mut())),
+        };
+        self.actions.iter().map(step).collect()
     }
 
     /// Returns the names of the built-in clients that replace the node `external`.
@@ -141,7 +162,7 @@ impl Clients {
             Request::LeaveGroup(leave) => {
                 if let Some(index) = self.running.remove(&(id.clone(), Identity::Member(leave.group.clone())))
                 {
-                    self.steps.push((now, json!({ "close": self.all[index].name })));
+                    self.actions.push((now, Action::Step(json!({ "close": self.all[index].name }))));
                 }
             }
             Request::Fetch(fetch) => self.on_fetch(now, id, fetch, is_usable),
@@ -184,7 +205,7 @@ impl Clients {
         let index = self.transactional(now, id, transactional_id);
         self.await_call(now, index);
         if !std::mem::replace(&mut self.all[index].is_in_transaction, true) {
-            self.steps.push((now, json!({ "begin": self.all[index].name })));
+            self.actions.push((now, Action::Step(json!({ "begin": self.all[index].name }))));
         }
         index
     }
@@ -193,14 +214,14 @@ impl Clients {
     fn call(&mut self, now: Time, index: usize, step: Value) {
         self.end_bursts_if(|producer, _| producer == index);
         self.await_call(now, index);
-        self.steps.push((now, step));
+        self.actions.push((now, Action::Step(step)));
         self.all[index].is_calling = true;
     }
 
     fn await_call(&mut self, now: Time, index: usize) {
         if std::mem::take(&mut self.all[index].is_calling) {
             let condition = json!({ "call_result": { "by": self.all[index].name }, "within": "5s" });
-            self.steps.push((now, json!({ "run_until": condition })));
+            self.actions.push((now, Action::Step(json!({ "run_until": condition }))));
         }
     }
 
@@ -244,7 +265,7 @@ impl Clients {
     fn end_bursts_if(&mut self, has_ended: impl Fn(usize, &Burst) -> bool) {
         self.bursts.retain(|(index, partition), burst| {
             let ends = has_ended(*index, burst);
-            self.steps.extend(ends.then(|| (burst.first, burst.step(&self.all[*index].name, *partition))));
+            self.actions.extend(ends.then_some((burst.first, Action::Sends(*index, *partition, *burst))));
             !ends
         });
     }
@@ -282,7 +303,8 @@ impl Clients {
         let member = &mut self.all[index];
         if member.topics != topics {
             let names: Vec<&str> = topics.iter().map(|topic| topic.name()).collect();
-            self.steps.push((now, json!({ "subscribe": { "by": member.name, "to": names } })));
+            self.actions
+                .push((now, Action::Step(json!({ "subscribe": { "by": member.name, "to": names } }))));
             member.topics = topics;
         }
     }
@@ -302,22 +324,34 @@ impl Clients {
         if fetched.iter().any(|partition| !reader.partitions.contains(partition)) {
             reader.partitions.extend(fetched);
             let from: Vec<String> = reader.partitions.iter().map(ToString::to_string).collect();
-            self.steps.push((now, json!({ "consume": { "by": reader.name, "from": from } })));
+            self.actions.push((now, Action::Step(json!({ "consume": { "by": reader.name, "from": from } }))));
         }
     }
 }
 
 impl Burst {
-    /// Returns the step with which the producer `by` sends at the same rate for the same time.
-    fn step(&self, by: &str, to: TopicPartition) -> Value {
+    /// Returns the step with which the producer `by` sends for the same time. If `named` is the number of records that
+    /// have a name so far, each send has one named record. Otherwise the sends have the real rate and size.
+    fn step(&self, by: &str, to: TopicPartition, named: Option<&mut u64>) -> Value {
         let (to, millis) = (to.to_string(), self.last.since(self.first).0 / 1000);
-        let sends = self.batches.min(MOST_SENDS).min(millis + 1);
+        let most = if named.is_some() { MOST_NAMED_SENDS } else { MOST_SENDS };
+        let sends = self.batches.min(most).min(millis + 1);
+        let every = (sends > 1).then(|| format!("{}ms", millis / (sends - 1)));
         let records = (self.records / sends).clamp(1, MOST_RECORDS);
         let size = (self.bytes / self.records.max(1)).clamp(20, LARGEST_VALUE);
-        if sends == 1 {
-            return json!({ "produce": { "by": by, "to": to, "count": records, "size": size } });
+        let values = named.map(|named| {
+            *named += sends;
+            (*named - sends + 1..=*named).map(|number| format!("sent{number}")).collect::<Vec<_>>()
+        });
+        match (values, every) {
+            (Some(values), None) => json!({ "produce": { "by": by, "to": to, "value": values[0] } }),
+            (Some(values), Some(every)) => {
+                json!({ "produce": { "by": by, "to": to, "values": values, "every": every } })
+            }
+            (None, None) => json!({ "produce": { "by": by, "to": to, "count": records, "size": size } }),
+            (None, Some(every)) => json!({
+                "workload": { "by": by, "to": to, "every": every, "count": sends, "records": records, "size": size }
+            }),
         }
-        let every = format!("{}ms", millis / (sends - 1));
-        json!({ "workload": { "by": by, "to": to, "every": every, "count": sends, "records": records, "size": size } })
     }
 }

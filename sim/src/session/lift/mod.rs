@@ -25,9 +25,23 @@ use kafka::time::{Micros, Time};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The waits that are tried before each fault. A built-in client may need longer than the real client did, for example
-/// to connect, before it has sent the same records.
-const EXTRA_WAITS: [Micros; 2] = [Micros::ZERO, Micros(300_000)];
+/// One way to write the scenario.
+#[derive(Copy, Clone)]
+struct Variant {
+    /// Whether records have names. A scenario's verdict can list only such records as lost. Records without names have
+    /// the rates and sizes of the real ones.
+    has_names: bool,
+    /// The additional wait between a client's step and a fault. A built-in client may need longer than the real client
+    /// did, for example to connect.
+    extra_wait: Micros,
+}
+
+/// The variants that are tried, in this order.
+const VARIANTS: [Variant; 3] = [
+    Variant { has_names: true, extra_wait: Micros::ZERO },
+    Variant { has_names: true, extra_wait: Micros(300_000) },
+    Variant { has_names: false, extra_wait: Micros::ZERO },
+];
 
 /// The number of seeds that are tried, starting at the session's seed.
 const SEEDS: u64 = 4;
@@ -60,8 +74,8 @@ pub(crate) fn lift(journal: &Journal, failure: &Failure) -> Result<Case, NotLift
         .replay_observed(&|_| (), &mut |world, observed| lifter.observe(world, observed))
         .map_err(NotLifted::Invalid)?;
     lifter.clients.end_bursts();
-    for extra_wait in EXTRA_WAITS {
-        let text = lifter.scenario(&snapshot, extra_wait).to_string();
+    for variant in VARIANTS {
+        let text = lifter.scenario(&snapshot, variant).to_string();
         let parsed = parse(Source::of("the scenario", &text)).map_err(NotLifted::Invalid)?;
         let case = Case::of(&parsed.scenario, &journal.setup.era, journal.setup.seed);
         case.ready().map_err(NotLifted::Invalid)?;
@@ -117,7 +131,11 @@ impl Lifter {
     }
 
     /// Returns the scenario as JSON.
-    fn scenario(&self, Snapshot { ready, result }: &Snapshot, extra_wait: Micros) -> Value {
+    fn scenario(
+        &self,
+        Snapshot { ready, result }: &Snapshot,
+        Variant { has_names, extra_wait }: Variant,
+    ) -> Value {
         let mut scenario: Value = serde_json::from_str(&write(ready.scenario())).expect("a scenario is JSON");
         let cluster = &mut scenario["cluster"];
         for (topic, CreatedTopic { assignment, settings }) in &self.topics {
@@ -127,7 +145,7 @@ impl Lifter {
         for (name, settings) in self.clients.settings() {
             cluster["clients"][name] = settings;
         }
-        let of_clients = self.clients.steps.iter().map(|(at, step)| (*at, false, vec![step.clone()]));
+        let of_clients = self.clients.steps(has_names).into_iter().map(|(at, step)| (at, false, vec![step]));
         let executed = self.steps.iter().map(|(at, step)| (*at, true, self.with_built_in_names(step)));
         let mut timeline: Vec<(Time, bool, Vec<Value>)> = of_clients.chain(executed).collect();
         timeline.sort_by_key(|(at, is_executed, _)| (*at, *is_executed));
