@@ -292,6 +292,11 @@ further_codes! {
 }
 
 impl ErrorCode {
+    /// Returns the error with this numeric code.
+    pub fn of(code: i16) -> ErrorCode {
+        ErrorCode(code)
+    }
+
     /// Returns the numeric error code that is sent on the wire.
     pub fn code(self) -> i16 {
         self.0

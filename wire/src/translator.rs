@@ -7,6 +7,7 @@ use crate::schema::{self, Message};
 use crate::{Refusal, encode};
 use bytes::Bytes;
 use kafka::era::Release;
+use kafka::error::ErrorCode;
 use kafka::ids::BrokerId;
 use kafka::messages::api_versions::ApiVersionsRequest;
 use kafka::messages::{ApiKey, Request, Response};
@@ -20,6 +21,7 @@ pub const MOST_REQUESTS: usize = 10_000;
 #[derive(Debug)]
 pub struct Translator {
     cluster: Cluster,
+    last_errors: Vec<(&'static str, ErrorCode)>,
 }
 
 /// A decoded request frame.
@@ -48,7 +50,7 @@ impl Translator {
     pub fn new(addresses: BTreeMap<BrokerId, Address>) -> Translator {
         let mut cluster = Cluster::default();
         cluster.addresses = addresses;
-        Translator { cluster }
+        Translator { cluster, last_errors: Vec::new() }
     }
 
     /// Sets whether the process has reached its memory limit. While it has, new records and partitions are refused.
@@ -108,9 +110,23 @@ impl Translator {
         let Pending { origin, correlation_id, schema, requests, respond } = pending;
         responses.truncate(requests);
         let version = origin.version;
+        self.last_errors.clear();
         match respond(responses, &mut Context::new(origin, &mut self.cluster))? {
-            Some(body) => encode::response(schema, version, correlation_id, &body),
+            Some(body) => {
+                body.error_codes(&mut |code| {
+                    let error = (schema.name.trim_end_matches("Response"), code);
+                    if !self.last_errors.contains(&error) {
+                        self.last_errors.push(error);
+                    }
+                });
+                encode::response(schema, version, correlation_id, &body)
+            }
             None => Ok(Vec::new()),
         }
+    }
+
+    /// Returns the distinct errors in the response that was last encoded, each with the name of the API.
+    pub fn last_errors(&self) -> &[(&'static str, ErrorCode)] {
+        &self.last_errors
     }
 }

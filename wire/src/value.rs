@@ -61,6 +61,18 @@ impl Struct {
         self
     }
 
+    /// Calls `found` for each field `ErrorCode` that has an error, in this struct and in those within it.
+    pub fn error_codes(&self, found: &mut impl FnMut(ErrorCode)) {
+        for (name, value) in &self.0 {
+            match value {
+                Value::Int(code) if *code != 0 && *name == "ErrorCode" => found(ErrorCode::of(*code as i16)),
+                Value::Structs(all) => all.iter().for_each(|one| one.error_codes(found)),
+                Value::Struct(one) => one.error_codes(found),
+                _ => {}
+            }
+        }
+    }
+
     pub fn is_null(&self, name: &str) -> bool {
         self.read(name, |value| Some(matches!(value, Value::Null)))
     }

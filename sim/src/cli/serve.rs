@@ -1,9 +1,11 @@
 //! `trial serve`: a simulated cluster for real Kafka clients.
 
 use super::Outcome;
+use super::new::quoted;
 use super::options::{self, Settings, Which};
 use super::out::Out;
 use crate::builtin;
+use crate::explore::profile::Profile;
 use crate::scenario::eras;
 use crate::scenario::given::Given;
 use crate::scenario::parse::parse;
@@ -11,6 +13,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{first_era, seed_of};
 use crate::scenario::source::Source;
 use crate::scenario::validate::{ValidScenario, validate};
+use crate::serve::chaos::{self, Faults};
 use crate::serve::{self, Event, Options, Stopped};
 use crate::session::verdict::Verdict;
 use crate::session::{RecordId, Setup};
@@ -76,6 +79,10 @@ pub struct Serve {
     /// The size of the session file, in MiB, at which recording stops.
     #[arg(long, value_name = "MIB", default_value = "1024", requires = "record", allow_negative_numbers = true, value_parser = record_limit)]
     pub record_limit: u64,
+    /// Inject a random fault every 5 to 10 s. The profiles: everything, elections, network, clients, groups,
+    /// transactions, quorum, durability. `--seed` chooses the faults [default: a random seed].
+    #[arg(long, value_name = "PROFILE", value_parser = chaos::profile)]
+    pub chaos: Option<Profile>,
     /// A command to run against the cluster. The server ends when the command does.
     #[arg(last = true, value_name = "COMMAND")]
     pub command: Vec<OsString>,
@@ -121,16 +128,22 @@ fn advertised(text: &str) -> Result<(String, Option<u16>), String> {
 
 /// Runs `trial serve`.
 pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
-    let options = arguments.options()?;
+    let mut options = arguments.options()?;
     let (setup, ready) = arguments.setup(out)?;
+    options.chaos =
+        arguments.chaos.map(|profile| Faults::new(profile, setup.seed, &ready, &setup.era)).transpose()?;
+    let repeat = arguments.chaos.map(|profile| arguments.line_that_repeats(profile, &setup));
+    let mut injected = 0;
     let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
     let (mut clusters, mut is_ok) = (0, true);
     let stopped = serve::serve(setup, &brokers, &options, &mut |event| match event {
         Event::Ready { bootstrap, control } => {
-            out.text(&format!("bootstrap.servers={bootstrap}\ncontrol={control}\n"))
+            out.text(&format!("bootstrap.servers={bootstrap}\ncontrol={control}\n"));
+            repeat.iter().for_each(|line| out.line(&format!("repeat these faults with: {line}")));
         }
         Event::Warning(warning) => out.error(&format!("warning: {warning}\n")),
-        Event::Ended { snapshot, is_reset } => {
+        Event::Ended { snapshot, is_reset, faults } => {
+            injected += faults;
             let verdict = Verdict::of(snapshot);
             clusters += 1;
             is_ok &= verdict.is_ok();
@@ -148,6 +161,14 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
             }
         }
     })?;
+    match (&repeat, injected) {
+        (None, _) => {}
+        (Some(_), 0) => out.error(
+            "warning: `--chaos` injected no fault: the first one begins up to 4.5 s after a start or reset\n",
+        ),
+        (Some(line), 1) => out.line(&format!("1 fault was injected; repeat it with: {line}")),
+        (Some(line), _) => out.line(&format!("{injected} faults were injected; repeat them with: {line}")),
+    }
     Ok(match stopped {
         Stopped::Signal if !options.command.is_empty() => Outcome::Interrupted,
         Stopped::Command(status) if !status.success() => {
@@ -191,7 +212,24 @@ impl Serve {
             memory: self.memory << 20,
             record: self.record.clone().map(|path| (path, self.record_limit << 20)),
             command: self.command.clone(),
+            chaos: None,
         })
+    }
+
+    /// Returns the command line that starts the same cluster with the same random faults.
+    fn line_that_repeats(&self, profile: Profile, setup: &Setup) -> String {
+        let mut words = vec!["trial serve".to_owned()];
+        words.extend(self.file.iter().map(|file| quoted(&file.to_string_lossy())));
+        words.push(format!("--era {}", setup.era.release));
+        words.extend(self.brokers.map(|brokers| format!("--brokers {brokers}")));
+        words.extend(
+            self.settings
+                .set
+                .iter()
+                .map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))),
+        );
+        words.push(format!("--chaos {} --seed {}", profile.name(), setup.seed));
+        words.join(" ")
     }
 
     /// Returns the session that the arguments describe, without addresses and date, and prints its warnings.
@@ -208,7 +246,7 @@ impl Serve {
             scenario,
             era,
             set: [&lowered[..], &self.settings.set].concat(),
-            seed: seed_of(&as_written, self.which.seed),
+            seed: seed_of(&as_written, self.which.seed.or_else(|| self.chaos.map(|_| serve::random_seed()))),
             start_millis: 0,
             addresses: BTreeMap::new(),
             record_id: self.record_id.clone(),

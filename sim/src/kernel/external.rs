@@ -11,6 +11,7 @@ use super::encoding::{self, EventKind};
 use super::machine::Machine;
 use super::work::{Item, Work};
 use crate::net::connection::OpenerEnd;
+use crate::trace::recorder::Recorder;
 use crate::world::World;
 use crate::world::external_traffic::ExternalTraffic;
 use crate::world::facts::{EventId, Fact, MessageEvent};
@@ -48,11 +49,12 @@ impl Node for Inert {
 }
 
 impl World {
-    /// Adds the node `clients`, which allows further external nodes.
+    /// Adds the node `clients`, which allows further external nodes, and limits the size of the timeline.
     pub(crate) fn accept_external_clients(&mut self, spec: &WorldSpec, era: &Era) {
         let machine = Machine::new(Arc::new(Process::Custom(Box::new(Inert))), spec);
         self.nodes.all_clients = Some(NodeId(self.nodes.slots.len() as u16));
         self.kernel.network.rules.all_clients = self.nodes.all_clients;
+        self.recorder = Recorder::for_real_clients();
         // ZooKeeper's links still have the cluster's latency and bandwidth, because no step has run yet.
         self.add_external_node(ALL_CLIENTS, era.clone(), machine, NodeId::ZOOKEEPER);
     }

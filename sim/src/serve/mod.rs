@@ -7,11 +7,13 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the server runs in real time")]
 
 mod access;
+pub(crate) mod chaos;
 mod connection;
 mod control;
 mod pace;
 mod ports;
 mod server;
+mod view;
 
 use crate::scenario::problem::Problem;
 use crate::session::record::Writer;
@@ -47,6 +49,8 @@ pub(crate) struct Options {
     pub record: Option<(PathBuf, u64)>,
     /// The user's command and its arguments. If there is one, the server ends when it does.
     pub command: Vec<OsString>,
+    /// The random faults, which begin anew with each cluster.
+    pub chaos: Option<chaos::Faults>,
 }
 
 /// What the server tells its caller.
@@ -61,6 +65,8 @@ pub(crate) enum Event<'a> {
     Ended {
         snapshot: &'a Snapshot,
         is_reset: bool,
+        /// The number of random faults that were injected into this cluster.
+        faults: u32,
     },
 }
 
@@ -130,14 +136,17 @@ pub(crate) fn serve(
                 }
             },
         };
-        let mut server = Server::new(&messages, &ports, options.memory, &mut notify);
+        let mut server = Server::new(&messages, &ports, &setup, options, &mut notify);
         let snapshot = match &mut writer {
             Some(writer) => writer.record(&setup, &|_| (), &mut server),
             None => session::run(&setup, &|_| (), &mut server),
         };
+        let faults = server.injected_faults();
         let end = server.finish();
         match &snapshot {
-            Ok(snapshot) => tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))) }),
+            Ok(snapshot) => {
+                tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))), faults })
+            }
             Err(problem) => break Err(problem.clone()),
         }
         match end {
@@ -153,6 +162,12 @@ pub(crate) fn serve(
     drop(stop);
     io.join().ok();
     outcome
+}
+
+/// Returns a seed that differs from one start of the server to the next, and is short enough to type.
+pub(crate) fn random_seed() -> u64 {
+    let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    1 + (since_1970.as_micros() % 999_999) as u64
 }
 
 struct Listening {

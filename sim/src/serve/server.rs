@@ -1,14 +1,14 @@
 //! The thread of the cluster: gives one session the messages of the I/O thread as inputs, at the pace of the wall clock,
 //! and passes its outputs on.
 
-use super::Message;
+use super::chaos::{Chaos, Ending};
 use super::control::{Answer, Call, Query};
 use super::pace::Pace;
-use crate::scenario::report;
+use super::view::Beginning;
+use super::{Message, Options};
 use crate::scenario::validate::ValidScenario;
 use crate::session::verdict::Verdict;
-use crate::session::{Input, Inspection, ListError, Next, Output, Outside, Snapshot, state};
-use crate::trace::Zoom;
+use crate::session::{Input, Inspection, ListError, Next, Output, Outside, Setup, Snapshot, state, story};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kafka::ids::BrokerId;
@@ -69,13 +69,16 @@ pub(super) struct Server<'a> {
     is_memory_full: bool,
     warnings: usize,
     end: Option<End>,
+    beginning: Beginning,
+    chaos: Option<Chaos<'a>>,
 }
 
 impl<'a> Server<'a> {
     pub fn new(
         messages: &'a Receiver<Message>,
         ports: &'a BTreeMap<BrokerId, watch::Sender<bool>>,
-        memory_limit: u64,
+        setup: &Setup,
+        options: &'a Options,
         notify: &'a mut dyn FnMut(Notice),
     ) -> Server<'a> {
         for port in ports.values() {
@@ -92,12 +95,19 @@ impl<'a> Server<'a> {
             last_list: 0,
             reporter: None,
             query: None,
-            memory_limit,
+            memory_limit: options.memory,
             memory_measured: Instant::now(),
             is_memory_full: false,
             warnings: 0,
             end: None,
+            beginning: Beginning::new(setup),
+            chaos: options.chaos.as_ref().map(Chaos::new),
         }
+    }
+
+    /// Returns the number of random faults so far.
+    pub fn injected_faults(&self) -> u32 {
+        self.chaos.as_ref().map_or(0, |chaos| chaos.injected)
     }
 
     /// Closes all connections, and returns why the session has ended.
@@ -149,6 +159,17 @@ impl<'a> Server<'a> {
         Next::End
     }
 
+    /// Returns what a session does whose end was requested. After random faults, its cluster first recovers.
+    fn next_until_end(&mut self, due: Time) -> Next {
+        let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.injected > 0) else { return Next::End };
+        match chaos.end(due, &mut self.last_list) {
+            Ending::Continue(next) => return next,
+            Ending::TimedOut(warning) => (self.notify)(Notice::Warning(warning)),
+            Ending::Recovered => {}
+        }
+        Next::End
+    }
+
     /// Measures the process's memory from time to time. Returns an input if the limit was reached, or no longer is.
     fn check_memory(&mut self) -> Option<Input> {
         if self.memory_measured.elapsed() < MEMORY_INTERVAL {
@@ -181,10 +202,9 @@ impl<'a> Server<'a> {
         let last = if self.warnings == MOST_WARNINGS { " (further ones are not reported)" } else { "" };
         (self.notify)(Notice::Warning(format!("a connection was closed: {reason}{last}")));
     }
-}
 
-impl Outside for Server<'_> {
-    fn next(&mut self, now: Time, due: Time) -> Next {
+    /// Waits for a message, a random fault, or the time of the next event.
+    fn next_in_real_time(&mut self, now: Time, due: Time) -> Next {
         if self.pace.is_none() {
             (self.notify)(Notice::Up);
         }
@@ -199,6 +219,12 @@ impl Outside for Server<'_> {
                     None => continue,
                 }
             }
+            if let Some(fault) =
+                self.chaos.as_mut().and_then(|chaos| chaos.next_fault(now, &mut self.last_list))
+            {
+                return Next::Input(fault);
+            }
+            let due = self.chaos.as_ref().map_or(due, |chaos| chaos.due().min(due));
             let wait = pace.wait_for(due).min(Duration::from_secs(1));
             self.arrived = self.messages.recv_timeout(wait).ok();
             if let Some(slipped) = pace.adjust(now, due) {
@@ -210,6 +236,17 @@ impl Outside for Server<'_> {
                 None => Next::RunTo(reached),
             };
         }
+    }
+}
+
+impl Outside for Server<'_> {
+    fn next(&mut self, now: Time, due: Time) -> Next {
+        let next = match self.end.is_none().then(|| self.next_in_real_time(now, due)) {
+            None | Some(Next::End) => self.next_until_end(due),
+            Some(next) => next,
+        };
+        self.beginning.add(now, &next);
+        next
     }
 
     fn output(&mut self, output: Output) {
@@ -226,6 +263,12 @@ impl Outside for Server<'_> {
                 self.connections.retain(|_, open| accepts || open.is_used || open.broker != broker);
             }
             Output::StepsDone { id, outcome } => {
+                if let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.owns(id)) {
+                    if let Some(warning) = chaos.on_list_done(id, outcome) {
+                        (self.notify)(Notice::Warning(warning));
+                    }
+                    return;
+                }
                 let answer = match outcome {
                     Ok(warnings) => Answer::done(&warnings),
                     Err(ListError::Invalid(problem)) => {
@@ -245,14 +288,17 @@ impl Outside for Server<'_> {
     }
 
     fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>) {
+        if let Some(chaos) = self.chaos.as_mut().filter(|_| self.end.is_some()) {
+            return chaos.inspect(run.world());
+        }
         let (query, caller) = self.query.take().expect("the server has asked to look at the session");
         let answer = match query {
             Query::State => Answer::json(&state::of(run.world())),
             Query::Verdict => Answer::json(&Verdict::of(&Snapshot::of(ready, run))),
-            Query::Story | Query::View => Answer::of(
-                "text/plain; charset=utf-8",
-                report::story_until(ready, &run.result(), Zoom::Story, false),
-            ),
+            Query::Story => {
+                Answer::of("text/plain; charset=utf-8", story::story(&Snapshot::of(ready, run), false))
+            }
+            Query::View => return self.beginning.send_page(caller),
         };
         answer.send(caller);
     }

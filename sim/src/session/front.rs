@@ -8,8 +8,8 @@ use crate::scenario::run::live::{Driver, Inspection, ListError, Stepped};
 use crate::scenario::step::Step;
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::Span;
-use crate::trace::recorder::Voice;
-use crate::world::World;
+use crate::trace::recorder::{Known, Voice};
+use crate::world::{EventId, World};
 use bytes::Bytes;
 use kafka::ids::{BrokerId, ConnectionId, NodeId};
 use kafka::messages::Response;
@@ -146,13 +146,21 @@ impl<'a> Front<'a> {
         let real = connection.real;
         let mut refusal = None;
         if let ExternalEvent::Response(_, response) = event {
+            let last = EventId(world.events() - 1);
+            let known = Known { nodes: &world.nodes, ledger: &world.checks.ledger };
+            world.recorder.on_client_response(last, &response, known);
             connection.responses.push(*response);
             if connection.calls.front().is_some_and(|(_, requests)| connection.responses.len() < *requests) {
                 return;
             }
             let (pending, _) = connection.calls.pop_front().expect("a response belongs to a frame");
             match self.translator.encode(pending, std::mem::take(&mut connection.responses)) {
-                Ok(pieces) => return self.outside.output(Output::Response { connection: real, pieces }),
+                Ok(pieces) => {
+                    for error in self.translator.last_errors() {
+                        world.recorder.on_client_error(last, connection.ends, *error, known);
+                    }
+                    return self.outside.output(Output::Response { connection: real, pieces });
+                }
                 Err(reason) => refusal = Some(reason.to_string()),
             }
         }

@@ -18,6 +18,7 @@ pub(crate) mod record;
 pub(crate) mod replay;
 pub(crate) mod shrink;
 pub(crate) mod state;
+pub(crate) mod story;
 pub(crate) mod verdict;
 pub(crate) mod why;
 

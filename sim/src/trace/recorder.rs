@@ -10,6 +10,12 @@
 //! The timeline also has tables that show the state of a partition's replicas. A table is added when a replica changes
 //! its role or truncates its log. An `expect` step, which checks a condition, also adds one. Changes that are close in
 //! time share one table.
+//!
+//! A cluster that serves real clients has a shorter timeline of limited size, which `live` records.
+
+mod live;
+mod selection;
+mod traffic;
 
 pub use super::entry::{Entry, Line, Voice};
 pub use super::fact::{Fact, MessageEvent};
@@ -65,6 +71,7 @@ pub struct Recorder {
     waits: Waits,
     timer_moves: PendingMoves,
     refused: BTreeMap<Arc<str>, String>,
+    live: Option<Box<live::Live>>,
 }
 
 /// The simulation state that the recorder needs to describe a trace event.
@@ -158,7 +165,7 @@ impl Recorder {
 
     /// Stores the names of the records in a batch that a log cleaner has rewritten.
     pub(crate) fn on_rewritten(&mut self, partition: TopicPartition, batch: &kafka::log::batch::RecordBatch) {
-        if self.is_on() {
+        if self.is_on() && !self.is_live() {
             self.names.on_rewritten(partition, batch);
         }
     }
@@ -176,9 +183,11 @@ impl Recorder {
         fact: Fact<'_>,
         known: Known<'_>,
     ) {
-        // Return early for a request or response that the selected level of detail hides. This is the common case: most
-        // events are requests and responses, and the default level does not record them.
-        if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
+        if self.is_live() {
+            self.record_live(Moment { at, event, cause }, node, fact, known);
+        } else if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
+            // The selected level of detail hides this request or response. This is the common case: most events are
+            // requests and responses, and the default level does not record them.
             self.aside = None;
         } else if self.on {
             self.record_fact(event, cause, at, node, fact, known);
@@ -294,7 +303,7 @@ impl Recorder {
     /// Adds a table with the current state of a partition's replicas to the run's printed timeline. If `remembered` is
     /// true, the leader's row also shows each follower's log end offset as the leader knows it.
     pub fn table(&mut self, partition: TopicPartition, remembered: bool, nodes: &Nodes) {
-        if self.on && self.telling {
+        if self.on && self.telling && !self.is_live() {
             self.draw();
             let mut rows = self.replicas.table(partition, &self.names, nodes);
             if remembered {
@@ -341,10 +350,14 @@ impl Recorder {
     /// Called at the end of the run. Adds the tables of replica state that are still queued to the run's output.
     pub fn finish(&mut self) {
         self.draw();
+        self.report_traffic();
     }
 
     fn push(&mut self, entry: Entry) {
-        Arc::make_mut(&mut self.entries).push(entry);
+        match self.is_live() {
+            true => self.push_live(entry),
+            false => Arc::make_mut(&mut self.entries).push(entry),
+        }
     }
 
     /// Updates the recorder's view of record names, logs, leaders and committed offsets from an event. This also

@@ -285,6 +285,10 @@ fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut Str
             let _ = writeln!(out, "{:indent$}   {part}", "");
         }
     }
+    if telling.recorder.is_live() {
+        let _ = writeln!(out, "{}\n", paint.dim("each broker is  · running  # down  z paused"));
+        return;
+    }
     let partitions = telling.nodes.control_plane().partitions();
     let running_broker_legend = match partitions.len() {
         1 => "L leader  f follower  · neither",

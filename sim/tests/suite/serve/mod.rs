@@ -1,5 +1,7 @@
 //! Tests `trial serve` from outside: faults on real connections, the control API, and bad input.
 
+mod chaos;
+mod story;
 mod support;
 
 use bytes::Buf;

@@ -1,0 +1,158 @@
+//! `--chaos`: gives a session one random fault after another, as lists of steps. Before the session ends, it ends all
+//! faults and lets the cluster recover.
+
+mod faults;
+
+pub(crate) use faults::{Faults, profile};
+
+use crate::scenario::look::Look;
+use crate::session::{Input, ListError, Next};
+use crate::world::World;
+use crate::world::nodes::Status;
+use kafka::ids::{BrokerId, TopicPartition};
+use kafka::time::Time;
+use serde_json::{Value, json};
+
+/// The cluster gets this many periods of [`PERIOD`] to recover.
+const MOST_PERIODS: u32 = 24;
+const PERIOD: &str = "5s";
+
+/// The random faults of one session.
+pub(super) struct Chaos<'a> {
+    faults: &'a Faults,
+    /// The number of faults that have begun.
+    pub injected: u32,
+    /// When the next fault begins. `None` during a fault, and until [`Chaos::next_fault`] is called after it.
+    due: Option<Time>,
+    /// The id of the list of the current fault.
+    fault: Option<u64>,
+    /// The id of the list that lets the current fault end or the cluster recover.
+    recovery: Option<u64>,
+    /// The number of periods that the cluster has had to recover.
+    periods: u32,
+    /// What [`Chaos::inspect`] has found since the last list.
+    found: Option<Found>,
+}
+
+enum Found {
+    Recovered,
+    /// The cluster has not recovered. These steps start or resume the nodes that are not running.
+    Impaired(Vec<Value>),
+}
+
+/// The state of a session that is about to end.
+pub(super) enum Ending {
+    /// The session must do this first.
+    Continue(Next),
+    Recovered,
+    /// The cluster has not recovered in time. This is the warning for the user.
+    TimedOut(String),
+}
+
+impl<'a> Chaos<'a> {
+    pub fn new(faults: &'a Faults) -> Chaos<'a> {
+        Chaos { faults, injected: 0, due: None, fault: None, recovery: None, periods: 0, found: None }
+    }
+
+    /// Returns when the next fault begins, if that is known.
+    pub fn due(&self) -> Time {
+        self.due.unwrap_or(Time::NEVER)
+    }
+
+    /// Returns the next fault if it is due. `last_list` is the id of the session's last list of steps.
+    pub fn next_fault(&mut self, now: Time, last_list: &mut u64) -> Option<Input> {
+        if self.fault.is_some() {
+            return None;
+        }
+        if now < *self.due.get_or_insert_with(|| now + self.faults.pause_before(self.injected)) {
+            return None;
+        }
+        let input = list(self.faults.steps(self.injected), last_list);
+        (self.injected, self.due, self.fault) = (self.injected + 1, None, Some(*last_list));
+        Some(input)
+    }
+
+    /// Returns whether a list of steps is one of the faults or of the recovery.
+    pub fn owns(&self, id: u64) -> bool {
+        [self.fault, self.recovery].contains(&Some(id))
+    }
+
+    /// Receives the outcome of one of its lists. Returns a warning if the list has failed.
+    pub fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>) -> Option<String> {
+        self.recovery.take_if(|own| *own == id);
+        let was_fault = self.fault.take_if(|own| *own == id).is_some();
+        let reason = match outcome.err()? {
+            ListError::Invalid(problem) => problem.to_string(),
+            ListError::Failed(unmet) => unmet.to_string(),
+        };
+        let what = if was_fault { format!("fault {}", self.injected) } else { "the recovery".to_owned() };
+        Some(format!("{what} of `--chaos` was not completed: {reason}"))
+    }
+
+    /// Returns what a session must do before it ends. The next event is at `due`.
+    pub fn end(&mut self, due: Time, last_list: &mut u64) -> Ending {
+        if self.recovery.is_some() {
+            return Ending::Continue(Next::RunTo(due));
+        }
+        let mut steps = Vec::new();
+        if self.fault.is_none() {
+            let restarts = match self.found.take() {
+                None => return Ending::Continue(Next::Inspect),
+                Some(Found::Recovered) if self.periods > 0 => return Ending::Recovered,
+                Some(Found::Impaired(_)) if self.periods == MOST_PERIODS => {
+                    return Ending::TimedOut(format!(
+                        "the cluster has not recovered from its faults after {MOST_PERIODS} × {PERIOD}: a broker is \
+                         not running, or a partition lacks a leader or an in-sync replica"
+                    ));
+                }
+                Some(Found::Recovered) => Vec::new(),
+                Some(Found::Impaired(restarts)) => restarts,
+            };
+            if self.periods == 0 {
+                let servers: Vec<&str> = self.faults.servers().collect();
+                let all = [&servers[..], &["clients"]].concat();
+                steps.push(json!({ "say": "The server ends all faults, and waits until the cluster has recovered." }));
+                steps
+                    .extend([json!({ "release": "all" }), json!({ "heal": { "from": servers, "to": all } })]);
+            }
+            steps.extend(restarts);
+            self.periods += 1;
+        }
+        steps.push(json!({ "skip": PERIOD }));
+        let input = list(steps, last_list);
+        self.recovery = Some(*last_list);
+        Ending::Continue(Next::Input(input))
+    }
+
+    /// Finds out whether the cluster has recovered. Follows the [`Next::Inspect`] that [`Chaos::end`] returns.
+    pub fn inspect(&mut self, world: &World) {
+        let (nodes, look) = (&world.nodes, Look(world));
+        let start = |name: &str| match nodes.find(name).map(|node| nodes.slot(node).status) {
+            Some(Status::Down) => self.faults.restart(name),
+            Some(Status::Paused) => vec![json!({ "resume": name })],
+            _ => Vec::new(),
+        };
+        let restarts: Vec<Value> = self.faults.servers().flat_map(start).collect();
+        let is_complete = |partition: &TopicPartition| {
+            let is_in_sync = |broker: &BrokerId| {
+                let replica = nodes.broker_node(*broker).and_then(|node| look.replica(node, *partition));
+                replica.is_some()
+                    && look.state(*partition).is_some_and(|(state, _)| state.isr.contains(broker))
+            };
+            look.leader(*partition).is_some() && look.assigned(*partition).iter().all(is_in_sync)
+        };
+        let has_recovered = restarts.is_empty()
+            && nodes.active_controller().is_some()
+            && nodes.brokers().all(|(_, broker)| broker.is_serving())
+            && nodes.control_plane().partitions().iter().all(is_complete);
+        self.found = Some(if has_recovered { Found::Recovered } else { Found::Impaired(restarts) });
+    }
+}
+
+/// Returns the next list of the session. Its faults need not have an effect, because they ignore what clients do.
+fn list(mut steps: Vec<Value>, last_list: &mut u64) -> Input {
+    let is_fault = |step: &&mut Value| ["run_for", "skip", "say"].iter().all(|verb| step.get(verb).is_none());
+    steps.iter_mut().filter(is_fault).for_each(|step| step["allow_no_effect"] = true.into());
+    *last_list += 1;
+    Input::Steps { id: *last_list, json: Value::from(steps).to_string() }
+}

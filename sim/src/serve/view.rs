@@ -1,0 +1,98 @@
+//! `GET /view`. The page shows the cluster's state after every event, which is too costly to store while clients are
+//! served. The server keeps the session's first inputs instead, and another thread replays them for each page.
+
+use super::control::Answer;
+use crate::session::journal::Journal;
+use crate::session::{Input, Next, Setup, story};
+use bytes::Bytes;
+use hyper::StatusCode;
+use kafka::time::Time;
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+/// The most inputs that are kept, and their total size. The page grows with the number of inputs.
+const MOST_INPUTS: usize = 10_000;
+const MOST_BYTES: usize = 32 << 20;
+
+/// The virtual time at which the page ends at the latest. An idle cluster also has events.
+const LATEST: Time = Time(600_000_000);
+
+/// The stack size of the thread that replays, which is that of a main thread.
+const STACK: usize = 8 << 20;
+
+/// The first part of a session.
+pub(super) struct Beginning {
+    journal: Journal,
+    bytes: usize,
+    /// The limit that the session has exceeded, in words.
+    exceeded: Option<String>,
+    /// The thread that builds a page holds a second reference.
+    builder: Arc<()>,
+}
+
+impl Beginning {
+    pub fn new(setup: &Setup) -> Beginning {
+        let journal = Journal { setup: setup.clone(), inputs: Vec::new(), end: Time::ZERO };
+        Beginning { journal, bytes: 0, exceeded: None, builder: Arc::new(()) }
+    }
+
+    /// Adds what the session does at `now`, unless that exceeds a limit.
+    pub fn add(&mut self, now: Time, next: &Next) {
+        if self.exceeded.is_some() {
+            return;
+        }
+        let Journal { inputs, end, .. } = &mut self.journal;
+        if now > LATEST {
+            // The last input may have begun a `skip`, which a replay would run to its end.
+            inputs.pop_if(|(at, input)| *at == *end && matches!(input, Input::Steps { .. }));
+            self.exceeded = Some(format!("{} minutes of virtual time", LATEST.millis() / 60_000));
+            return;
+        }
+        *end = now;
+        let Next::Input(input) = next else { return };
+        self.bytes += match input {
+            Input::Frame { frame, .. } => frame.len(),
+            Input::Steps { json, .. } | Input::Report { json } => json.len(),
+            _ => 0,
+        };
+        if self.bytes > MOST_BYTES || inputs.len() == MOST_INPUTS {
+            self.exceeded = Some(format!("{MOST_INPUTS} requests or {} MiB of requests", MOST_BYTES >> 20));
+            return;
+        }
+        let mut input = input.clone();
+        // A frame shares its connection's read buffer, which can be much larger than the frame.
+        if let Input::Frame { frame, .. } = &mut input {
+            *frame = Bytes::copy_from_slice(frame);
+        }
+        inputs.push((now, input));
+    }
+
+    /// Says which part of the session the page shows, unless it shows all of it.
+    fn remark(&self) -> Option<String> {
+        let (limit, end) = (self.exceeded.as_ref()?, self.journal.end.millis());
+        Some(format!(
+            "This page and its verdict cover only the first {end} ms, because a page is limited to {limit}. \
+             GET /story and GET /verdict cover the whole session."
+        ))
+    }
+
+    /// Builds the page on another thread, which sends it to `caller`.
+    pub fn send_page(&self, caller: oneshot::Sender<Answer>) {
+        if Arc::strong_count(&self.builder) > 1 {
+            let message =
+                "the page is still being built for an earlier call; try again when that call has ended";
+            return Answer::error(StatusCode::SERVICE_UNAVAILABLE, message).send(caller);
+        }
+        let (journal, remark, builder) = (self.journal.clone(), self.remark(), Arc::clone(&self.builder));
+        let build = move || {
+            let answer = match story::page(&journal, remark.as_deref()) {
+                Ok(page) => Answer::of("text/html; charset=utf-8", page),
+                Err(problem) => Answer::error(StatusCode::INTERNAL_SERVER_ERROR, &problem.to_string()),
+            };
+            drop(builder);
+            answer.send(caller);
+        };
+        // If the thread cannot start, `caller` is dropped, and the control API answers with 503.
+        std::thread::Builder::new().stack_size(STACK).spawn(build).ok();
+    }
+}
