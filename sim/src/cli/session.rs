@@ -16,7 +16,9 @@ use crate::session::replay::Replayed;
 use crate::session::shrink::Part;
 use crate::session::verdict::Verdict;
 use crate::session::{self, Snapshot};
+use crate::trace::Zoom;
 use crate::trace::layout::{PAGE, counted, harmless, wrapped};
+use crate::trace::recorder::Recorder;
 use crate::why::case::Case;
 use crate::why::failure::Failure;
 use crate::why::report::{supported_data, supported_text, told_data, told_lines};
@@ -146,7 +148,8 @@ impl Session {
         out: &Out,
     ) -> Result<(&Journal, RunResult, SessionFailure), Problem> {
         let asked = failing.property.as_deref().map(Failure::named).transpose()?;
-        let (cluster, Snapshot { result, .. }) = self.replay_one(asked.as_ref(), &|_| (), observer, out)?;
+        let (cluster, Snapshot { result, .. }) =
+            self.replay_one(asked.as_ref(), &record_every_event, observer, out)?;
         let failure =
             SessionFailure::of(&result, asked.as_ref()).map_err(|problem| problem.help(failing.place()))?;
         Ok((&cluster.journal, result, failure))
@@ -163,7 +166,9 @@ impl Session {
         let disks = arguments.disks.as_ref().map(|folder| Disks::prepare(folder, false, out)).transpose()?;
         let mut outcome = Outcome::AsExpected;
         for index in indexes {
-            let replayed = self.replay_cluster(index, &|_| (), &mut |_, _| (), out)?;
+            let prepare: fn(&mut World) =
+                if arguments.zoom == Zoom::Story { |_| () } else { record_every_event };
+            let replayed = self.replay_cluster(index, &prepare, &mut |_, _| (), out)?;
             let Snapshot { ready, result } = &replayed.snapshot;
             disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
             let verdict = Verdict::of(&replayed.snapshot);
@@ -316,4 +321,9 @@ fn size(journal: &Journal, result: &RunResult) -> String {
         counted(journal.inputs.len() as u64, "input", "inputs"),
         result.virtual_millis()
     )
+}
+
+/// Gives a replay the complete timeline of a scenario, instead of the short one of a running server.
+fn record_every_event(world: &mut World) {
+    world.recorder = Recorder::new(true);
 }

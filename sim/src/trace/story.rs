@@ -357,7 +357,7 @@ fn print_line(line: &Line, text: &str, is_later: bool, columns: &Columns, paint:
         line.decided.map(|Decided { rule: release_specific_behaviour, value: variant_in_this_run }| {
             format!("rule {release_specific_behaviour}: {variant_in_this_run}")
         });
-    let mut parts = wrapped(text, width() - indent);
+    let mut parts = wrapped(text, width().saturating_sub(indent));
     let head = columns.beside(line, is_later);
     let first = parts.remove(0);
     let used = head.chars().count() + first.chars().count();
