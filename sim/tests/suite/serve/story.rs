@@ -17,14 +17,16 @@ fn the_story_has_the_elections_losses_and_errors_and_only_counts_the_traffic() {
         (0..20).for_each(|offset| assert_eq!(client.produce("orders", -1, "secret"), Some((0, offset))));
         server.steps(r#"[{"hold": {"api": "Fetch", "to": "broker-0", "response": true}}]"#);
         (20..22).for_each(|offset| assert_eq!(client.produce("orders", 1, "secret"), Some((0, offset))));
-        server.steps(r#"[{"kill": "broker-0"}, {"skip": "60s"}, {"restart": "broker-0"}, {"skip": "10s"}]"#);
+        server.steps(r#"[{"kill": "broker-0"}, {"skip": "60s"}, {"release": "all"}]"#);
+        server.steps(r#"[{"restart": "broker-0"}, {"skip": "10s"}]"#);
         let mut client = server.client(0, "shop");
         (0..3).for_each(|_| assert_eq!(client.produce("orders", -1, "secret"), Some((6, -1))));
         let story = story(&server);
         for part in [
             "creates topic orders, replication factor 3",
             "write 2 records to orders",
-            "orders-0: leader broker-0 → broker-1, epoch 1, ISR {0,1,2} → {1,2}",
+            "epoch 1, ISR {0,1,2} → {1,2}",
+            "orders-0: TRUNCATES its log 22 → 20: drops offsets 20 to 21",
             "answers Produce from client:shop with NOT_LEADER_OR_FOLLOWER (and 2 similar events",
             server.get("/verdict")["summary"][0].as_str().unwrap(),
         ] {
