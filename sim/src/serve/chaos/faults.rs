@@ -151,10 +151,11 @@ impl Faults {
     /// Returns the steps of fault `number`.
     pub(super) fn steps(&self, number: u32) -> Vec<Value> {
         let draw = self.draws.about(Purpose::Fault, number);
+        let kind = draw.weighed(1, &self.kinds);
         let index = draw.up_to(2, self.brokers.len() as u64 - 1) as usize;
         let broker = &self.brokers[index];
         let controller = || draw.of(3, &self.controllers);
-        let (wait, name) = (json!({ "run_for": duration(draw) }), format!("chaos-{}", number + 1));
+        let (wait, name) = (json!({ "run_for": duration(kind, draw) }), format!("chaos-{}", number + 1));
         let cut = |from: Value, to: Value, one_way: bool| {
             let cut = json!({ "cut": { "from": from, "to": to, "one_way": one_way } });
             vec![cut, wait.clone(), json!({ "heal": { "from": from, "to": to } })]
@@ -167,7 +168,7 @@ impl Faults {
         let restart_after =
             |stop: &[Value]| [stop, std::slice::from_ref(&wait), &self.restart(broker)].concat();
         let disk = |fault: Value| json!({ "disk": { "at": broker, "fault": fault } });
-        match draw.weighed(1, &self.kinds) {
+        match kind {
             Kind::Kill => restart_after(&[json!({ "kill": broker })]),
             Kind::Pause => pause(broker),
             Kind::Shutdown => vec![
@@ -239,8 +240,13 @@ impl Faults {
     }
 }
 
-/// Returns how long a fault lasts. One fault in five outlasts the default `broker.session.timeout.ms` of 9 s.
-fn duration(draw: Draw) -> String {
-    let tenths = if draw.one_in(10, 5) { draw.between(11, 100, 120) } else { draw.between(11, 10, 40) };
+/// Returns how long a fault lasts. About one fault in five outlasts the default `broker.session.timeout.ms` of 9 s.
+fn duration(kind: Kind, draw: Draw) -> String {
+    let tenths = match kind {
+        // By default, clients commit offsets every 5 s. A shorter fault would often find no response to drop.
+        Kind::DropResponses(_) => 55,
+        _ if draw.one_in(10, 5) => draw.between(11, 100, 120),
+        _ => draw.between(11, 10, 40),
+    };
     format!("{}ms", tenths * 100)
 }

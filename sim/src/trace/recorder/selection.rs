@@ -174,7 +174,7 @@ impl Leaders {
                 let what =
                     if partition.partition == 0 { "creates topic" } else { "creates partitions of topic" };
                 (
-                    format!("{what} {}, replication factor {}", partition.topic, members.len()),
+                    format!("{what} {} with ISRs of size {}", partition.topic, members.len()),
                     of_topic(CREATED, 1),
                 )
             }

@@ -23,7 +23,7 @@ fn the_story_has_the_elections_losses_and_errors_and_only_counts_the_traffic() {
         (0..3).for_each(|_| assert_eq!(client.produce("orders", -1, "secret"), Some((6, -1))));
         let story = story(&server);
         for part in [
-            "creates topic orders, replication factor 3",
+            "creates topic orders with ISRs of size 3",
             "write 2 records to orders",
             "epoch 1, ISR {0,1,2} → {1,2}",
             "orders-0: TRUNCATES its log 22 → 20: drops offsets 20 to 21",
