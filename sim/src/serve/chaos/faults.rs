@@ -117,7 +117,6 @@ impl Faults {
         let needs = match profile {
             Profile::Quorum if faults.controllers.is_empty() => Some("separate KRaft controllers"),
             Profile::Transactions if lacks(ApiKey::EndTxn) => Some("transactions"),
-            Profile::Groups if lacks(ApiKey::Heartbeat) => Some("a group coordinator"),
             _ => None,
         };
         if let Some(needs) = needs {
@@ -134,7 +133,6 @@ impl Faults {
         match kind {
             Kind::CutBrokers | Kind::HoldReplication => self.brokers.len() > 1,
             Kind::DropResponses(api) => api.newest_version(release).is_some(),
-            Kind::HoldHeartbeats => ApiKey::Heartbeat.newest_version(release).is_some(),
             Kind::MoveController => self.has_zookeeper,
             Kind::KillController | Kind::PauseController | Kind::IsolateController => {
                 !self.controllers.is_empty()
