@@ -12,7 +12,7 @@ use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{first_era, seed_of};
 use crate::scenario::source::Source;
-use crate::scenario::validate::{ValidScenario, validate};
+use crate::scenario::validate::{ValidScenario, validate_served};
 use crate::serve::chaos::{self, Faults};
 use crate::serve::{self, Event, Options, Stopped};
 use crate::session::verdict::Verdict;
@@ -32,6 +32,7 @@ use std::sync::Arc;
 #[derive(Args, Debug)]
 #[command(
     mut_arg("era", |era| era.help("The Kafka release [default: the newest, or the first in the file's verdicts]")),
+    mut_arg("set", |set| set.help("A Kafka setting of the brokers, as in min.insync.replicas=2. Can be repeated")),
     after_help = "Examples:
   trial serve -- true
   trial serve --era 2.8 --brokers 5 --set default.replication.factor=3 -- printenv BOOTSTRAP_SERVERS
@@ -55,13 +56,15 @@ pub struct Serve {
     /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// The port of the first broker. The other brokers and the control API take the next ones [default: any free ports].
+    /// The port of the first broker. The other brokers and the control API take the next ones [default: any free
+    /// ports].
     #[arg(long, value_name = "PORT", allow_negative_numbers = true, value_parser = port)]
     pub port: Option<u16>,
     /// The IP address to listen on. Any but a loopback address needs `--token`.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     pub listen: IpAddr,
-    /// The host that brokers advertise, and the first broker's port if it is mapped to another [default: as `--listen`].
+    /// The host that brokers advertise, and the first broker's port if it is mapped to another [default: as
+    /// `--listen`].
     #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
     pub advertise: Option<(String, Option<u16>)>,
     /// The bearer token that the control API requires [default: the environment variable TRIAL_TOKEN].
@@ -239,7 +242,7 @@ impl Serve {
             Some(file) => Source::read(&builtin::locate(file))?,
             None => default_scenario(self.brokers.unwrap_or(3), asked.as_ref()),
         };
-        let as_written = validate(parse(Arc::clone(&scenario))?, asked.as_ref(), &[])?;
+        let as_written = validate_served(parse(Arc::clone(&scenario))?, asked.as_ref(), &[])?;
         let era = asked.unwrap_or_else(|| Era::of(first_era(&as_written).release));
         let lowered = lowered_factors(&as_written, &era, &self.settings.set);
         let setup = Setup {
@@ -251,8 +254,7 @@ impl Serve {
             addresses: BTreeMap::new(),
             record_id: self.record_id.clone(),
         };
-        let mut ready = setup.validate()?;
-        ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
+        let ready = setup.validate()?;
         out.warnings(&ready.warnings());
         out.notes(&ready);
         Ok((setup, ready))

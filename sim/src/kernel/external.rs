@@ -1,8 +1,8 @@
 //! Real clients as nodes of the simulated cluster, for `trial serve`.
 //!
-//! Each `client.id` is an *external* node. It runs no process: its connections are opened and its requests are sent from
-//! outside the simulation, and what arrives for it is collected as [`ExternalEvent`]s. Its packets use the simulated
-//! network like any others, so network faults act on them.
+//! Each `client.id` is an *external* node. It runs no process: its connections are opened and its requests are sent
+//! from outside the simulation, and what arrives for it is collected as [`ExternalEvent`]s. Its packets use the
+//! simulated network like any others, so network faults act on them.
 //!
 //! The first external node, `clients`, stands for all of them in network faults. A node that is added later gets a copy
 //! of its links.

@@ -1,5 +1,5 @@
-//! The thread of the cluster: gives one session the messages of the I/O thread as inputs, at the pace of the wall clock,
-//! and passes its outputs on.
+//! The thread of the cluster: gives one session the messages of the I/O thread as inputs, at the pace of the wall
+//! clock, and passes its outputs on.
 
 use super::chaos::{Chaos, Ending};
 use super::control::{Answer, Call, Query};

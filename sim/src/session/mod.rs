@@ -32,7 +32,7 @@ use crate::scenario::run::RunResult;
 use crate::scenario::run::live::run_live;
 use crate::scenario::source::Source;
 use crate::scenario::step::Step;
-use crate::scenario::validate::{ValidScenario, validate_with};
+use crate::scenario::validate::{ValidScenario, validate_served};
 use crate::world::World;
 use bytes::Bytes;
 use kafka::era::Era;
@@ -143,9 +143,7 @@ impl Snapshot {
 impl Setup {
     /// Validates the scenario with the release and the settings of the session.
     pub fn validate(&self) -> Result<ValidScenario, Problem> {
-        let ready = validate_with(parse(Arc::clone(&self.scenario))?, Some(&self.era), &[], &self.set)?;
-        // In `trial run`, `--set` excuses a step without effect. Here the settings are part of the user's cluster.
-        Ok(ValidScenario { is_changed: false, ..ready })
+        validate_served(parse(Arc::clone(&self.scenario))?, Some(&self.era), &self.set)
     }
 }
 

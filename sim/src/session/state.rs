@@ -68,23 +68,12 @@ fn partition(world: &World, of: TopicPartition) -> Value {
     })
 }
 
-/// Returns the groups by name. A broker that has lost its coordinator role without knowing it yet is left out.
+/// Returns each group as its current coordinator knows it.
 fn groups(world: &World) -> BTreeMap<&str, Value> {
-    let mut all = BTreeMap::new();
-    for (node, broker) in world.nodes.brokers() {
-        let coordinator = broker.groups();
-        let is_coordinator = |group: &&Group| {
-            let stored_in = TopicPartition {
-                topic: coordinator.topic(),
-                partition: coordinator.partition_of(&group.name),
-            };
-            Look(world).leader(stored_in) == Some(broker.id())
-        };
-        all.extend(
-            coordinator.groups().filter(is_coordinator).map(|own| (&*own.name, group(world, node, own))),
-        );
-    }
-    all
+    let names =
+        world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups()).map(|known| &*known.name);
+    let current = names.filter_map(|name| Look(world).group(name));
+    current.map(|(coordinator, own)| (&*own.name, group(world, coordinator, own))).collect()
 }
 
 fn group(world: &World, coordinator: NodeId, group: &Group) -> Value {

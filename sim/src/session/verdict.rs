@@ -165,11 +165,15 @@ impl Verdict {
             verdict.properties.insert(property, word);
         }
         verdict.summary = summary::lines(&verdict);
+        if !world.checks.has_external_requests() {
+            verdict.summary.insert(0, "no real client has sent a request, so none was tested".to_owned());
+        }
         verdict
     }
 
-    /// Returns whether no property was violated, the application has lost no record, and no step has failed. A loss that
-    /// the settings allow, such as with `acks=1`, counts only if the application reported the record as acknowledged.
+    /// Returns whether no property was violated, the application has lost no record, and no step has failed. A loss
+    /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as
+    /// acknowledged.
     pub(crate) fn is_ok(&self) -> bool {
         self.ok
     }

@@ -29,7 +29,8 @@ pub(super) fn join(request: &Struct, context: &mut Context<'_>) -> Result<Transl
     let join = JoinGroupRequest {
         group: request.str("GroupId"),
         client: context.client_id.clone(),
-        // A negative session timeout becomes one that is too long, so that the coordinator rejects it with any settings.
+        // A negative session timeout becomes one that is too long, so that the coordinator rejects it with any
+        // settings.
         session_timeout: Micros::from_millis(session_timeout.cast_unsigned().into()),
         rebalance_timeout: Micros::from_millis(rebalance_timeout.into()),
         member: request.str("MemberId"),

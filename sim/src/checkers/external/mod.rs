@@ -223,6 +223,11 @@ impl Checks {
         self.external.writes.on_close(connection);
     }
 
+    /// Returns whether any external client has sent a request.
+    pub(crate) fn has_external_requests(&self) -> bool {
+        self.external.requests > 0
+    }
+
     /// Returns the totals of the traffic of external clients.
     pub(crate) fn external_counts(&self) -> Counts {
         self.external.counts

@@ -45,7 +45,7 @@ pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     let mut groups: Vec<&str> = groups.chain(names.groups.iter().map(String::as_str)).collect();
     groups.sort_unstable();
     groups.dedup();
-    if groups.contains(&name) {
+    if names.has_real_clients || groups.contains(&name) {
         return Ok(());
     }
     let problem = Problem::new(format!("no consumer belongs to group `{name}`"));

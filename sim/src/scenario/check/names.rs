@@ -120,6 +120,8 @@ pub struct Names {
     pub(in crate::scenario) topic_defaults: (Option<i32>, Option<i16>),
     /// Whether any run of the scenario uses KRaft. Error messages suggest controller names only in that case.
     pub(in crate::scenario) has_quorum: bool,
+    /// Whether real clients can connect, so that any group id and any `transactional.id` can come into use.
+    pub(in crate::scenario) has_real_clients: bool,
     /// The name of each broker, with the paths of its log directories.
     pub(in crate::scenario) log_dirs: Vec<(String, Vec<std::sync::Arc<str>>)>,
     /// The names of the brokers whose hardware a `machines` step may limit.

@@ -114,10 +114,32 @@ pub fn validate(
 /// # Errors
 /// Returns the first problem found in the scenario or in the overriding settings.
 pub fn validate_with(
+    parsed: Parsed,
+    asked: Option<&Era>,
+    overrides: &[Override],
+    given: &[Given],
+) -> Result<ValidScenario, Problem> {
+    validate_for(parsed, asked, overrides, given, false)
+}
+
+/// Validates a scenario for `trial serve`, whose conditions can name the groups and transactions of real clients.
+pub(crate) fn validate_served(
+    parsed: Parsed,
+    asked: Option<&Era>,
+    given: &[Given],
+) -> Result<ValidScenario, Problem> {
+    let mut ready = validate_for(parsed, asked, &[], given, true)?;
+    ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
+    // In `trial run`, `--set` excuses a step without effect. Here the settings are part of the user's cluster.
+    Ok(ValidScenario { is_changed: false, ..ready })
+}
+
+fn validate_for(
     mut parsed: Parsed,
     asked: Option<&Era>,
     overrides: &[Override],
     given: &[Given],
+    has_real_clients: bool,
 ) -> Result<ValidScenario, Problem> {
     let mut scenario = Arc::unwrap_or_clone(parsed.scenario);
     order::settle(&mut scenario);
@@ -133,6 +155,7 @@ pub fn validate_with(
     client_names(&scenario).map_err(fail)?;
     let mut names = Names::of(&scenario).map_err(fail)?;
     names.has_quorum = known.iter().chain(&asked).any(|era| eras::has_quorum(&scenario, era));
+    names.has_real_clients = has_real_clients;
     node_ids(&parsed, &names).map_err(fail)?;
     words(&scenario, &names, &known).map_err(fail)?;
     cluster(&scenario, &names).map_err(fail)?;

@@ -191,7 +191,8 @@ fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
     let look = watch.look();
     let all = watch.world.nodes.control_plane().partitions();
     let count = all.iter().filter(|of| of.topic.name() == TRANSACTION_STATE_TOPIC).count();
-    let of = TopicPartition::new(TRANSACTION_STATE_TOPIC, partition_for(id, count as i32));
+    let of =
+        (count > 0).then(|| TopicPartition::new(TRANSACTION_STATE_TOPIC, partition_for(id, count as i32)))?;
     let node = watch.world.nodes.broker_node(look.leader(of)?)?;
     let end = look.replica(node, of)?.high_watermark;
     let own = |record: &Record| {
@@ -207,7 +208,7 @@ fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
 pub(in crate::scenario) fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
     let ids = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
     let ids: Vec<&str> = ids.map(|Setting(id)| id.as_str()).collect();
-    if ids.contains(&id) {
+    if names.has_real_clients || ids.contains(&id) {
         return Ok(());
     }
     let problem = Problem::new(format!("no producer has the `transactional.id` `{id}`"));

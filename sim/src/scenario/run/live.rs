@@ -22,10 +22,15 @@ use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// The first key in the JSON path of a step that the driver has brought.
+/// The first key in the JSON path of a step that the driver has brought. The id of its list, the beginning of the
+/// list's text, and its index follow.
 const POSTED: &str = "posted";
 
-/// The time between the last step of a list and its completion. Real clients have seen the step's direct effects by then.
+/// The most characters of a list of steps that a message quotes.
+const QUOTED: usize = 160;
+
+/// The time between the last step of a list and its completion. Real clients have seen the step's direct effects by
+/// then.
 const SETTLE: Micros = Micros(1000);
 
 /// Handles the events of a live run, and connects it to the world outside.
@@ -42,7 +47,8 @@ pub(crate) trait Driver {
     fn on_step(&mut self, world: &World, step: &Step);
     /// Receives the outcome of a list, with warnings if it succeeded.
     fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>);
-    /// Lets virtual time pass at once until `until`. The group members of the nodes `expire` send no heartbeats meanwhile.
+    /// Lets virtual time pass at once until `until`. The group members of the nodes `expire` send no heartbeats
+    /// meanwhile.
     fn skip(&mut self, world: &World, until: Time, expire: Vec<NodeId>);
 }
 
@@ -155,8 +161,10 @@ impl Inspection<'_, '_> {
 /// Returns the position of a step that the driver has brought, in words, or `None` for a step of the scenario file.
 pub(super) fn place_of_posted(path: &Path) -> Option<String> {
     match path.segments() {
-        [Segment::Key(key), Segment::Index(list), Segment::Index(step), ..] if key == POSTED => {
-            Some(format!("step {} of list {list}", step + 1))
+        [Segment::Key(key), Segment::Index(_), Segment::Key(list), Segment::Index(step), ..]
+            if key == POSTED =>
+        {
+            Some(format!("step {} of {list}", step + 1))
         }
         _ => None,
     }
@@ -234,7 +242,10 @@ impl<'a> Runner<'a> {
         let metadata = self.world.nodes.control_plane();
         let posted::Posted { steps, unused } =
             posted::read(json, (self.ready.scenario(), self.era), names, metadata)?;
-        let path = Path::default().key(POSTED).index(id as usize);
+        let text = json.split_whitespace().collect::<Vec<_>>().join(" ");
+        let quoted =
+            text.char_indices().nth(QUOTED).map_or(text.clone(), |(end, _)| format!("{}…", &text[..end]));
+        let path = Path::default().key(POSTED).index(id as usize).key(&quoted);
         names.steps(&steps, &path).map_err(|(_, problem)| problem)?;
         if any_condition(&steps, &watch::asks_for_quiet) {
             self.quiet.get_or_insert_default();

@@ -118,7 +118,8 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
 }
 
 /// Expands a node name from the `from` or `to` key of a network fault step. A KRaft cluster has no ZooKeeper, so there
-/// the name `zookeeper` expands to all controllers. `clients` expands to all real clients. Any other name is returned unchanged.
+/// the name `zookeeper` expands to all controllers. `clients` expands to all real clients. Any other name is returned
+/// unchanged.
 fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {

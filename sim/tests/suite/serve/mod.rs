@@ -115,6 +115,7 @@ fn join(server: &Server, name: &'static str) -> Client {
 fn skip_keeps_group_members_alive_unless_it_names_them() {
     let server = Server::start(&["--brokers", "1", "--set", "group.initial.rebalance.delay.ms=0"]);
     let _open = [join(&server, "stays"), join(&server, "expires")];
+    server.steps(r#"[{"expect": [{"group": {"of": "expires", "members": 1}}, {"not": {"transaction": {"id": "none", "is": "Empty"}}}]}]"#);
     server.steps(r#"[{"skip": {"for": "5m", "expire": "client:expires"}}]"#);
     let groups = &server.get("/state")["groups"];
     assert_eq!(
