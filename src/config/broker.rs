@@ -153,7 +153,7 @@ pub struct BrokerConfig {
     /// change of a log setting (release-dependent rule `log-setting-synonyms`).
     pub topic_defaults_without_synonyms: Arc<TopicConfig>,
     /// The names and values that the broker was started with, as in `server.properties`. DescribeConfigs reports them.
-    pub given: Arc<[(String, String)]>,
+    pub(crate) given: Arc<std::collections::BTreeMap<String, String>>,
 }
 
 settings! {
@@ -228,7 +228,7 @@ settings! {
         quotas: QuotaConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),
-        given: values.all_given().into(),
+        given: Arc::new(values.all_given().iter().cloned().collect()),
     }
 }
 

@@ -43,7 +43,8 @@ impl<'a> ConfigDescriber<'a> {
         [of_cluster, of_broker]: [StoredSettings; 2],
         topic_defaults: &TopicConfig,
     ) -> ConfigDescriber<'a> {
-        let mut fixed: StoredSettings = config.given.iter().cloned().collect();
+        let mut fixed: StoredSettings =
+            config.given.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
         fixed.insert("broker.id".to_owned(), config.id.to_string());
         fixed.insert("log.dirs".to_owned(), config.log_dirs.paths.join(","));
         if is_kraft {

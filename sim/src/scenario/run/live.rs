@@ -80,6 +80,8 @@ pub(super) struct Live<'a> {
     pub names: Names,
     /// The steps that failed while no caller was waiting for them: those of the scenario file, and those in `when`.
     failures: Vec<Unmet>,
+    /// The brokers that were restarted before their previous ZooKeeper session had expired, and are not up yet.
+    restarted_early: Vec<NodeId>,
     seed: u64,
     has_ended: bool,
 }
@@ -137,8 +139,14 @@ pub(crate) fn run_live(
     runner.shorten_data_links();
     runner.reads_wanted = !ready.names.clients.is_empty();
     runner.heading("the cluster accepts real clients");
-    runner.live =
-        Some(Live { driver, names: ready.names.clone(), failures: Vec::new(), seed, has_ended: false });
+    runner.live = Some(Live {
+        driver,
+        names: ready.names.clone(),
+        failures: Vec::new(),
+        restarted_early: Vec::new(),
+        seed,
+        has_ended: false,
+    });
     runner.serve();
     let failures = runner.live.take().map(|live| live.failures).unwrap_or_default();
     Ok(runner.conclude_live(seed, &failures))
@@ -222,16 +230,51 @@ impl<'a> Runner<'a> {
                     Err(problem) => self.live().driver.on_list_done(id, Err(ListError::Invalid(problem))),
                 }
             }
+            self.repeat_early_restarts();
             lists.retain_mut(|list| self.continue_list(list));
             let until = lists.iter().filter_map(|list| Some(list.wait?.1)).min().unwrap_or(Time::NEVER);
             let can_continue = |run: &Runner<'_>| {
-                run.live.as_ref().is_none_or(|live| live.has_ended || live.driver.has_list())
-                    || lists.iter().any(|list| run.is_condition_met(list))
+                run.live.as_ref().is_none_or(|live| {
+                    live.has_ended
+                        || live.driver.has_list()
+                        || live.restarted_early.iter().any(|node| !run.awaits_session(*node))
+                }) || lists.iter().any(|list| run.is_condition_met(list))
             };
             if let Err(stop @ (Stop::Bad(_) | Stop::Unmet(_))) =
                 self.advance(until, &Path::default(), &can_continue)
             {
                 self.on_unattended_failure(stop);
+            }
+        }
+    }
+
+    /// Remembers a broker that is being restarted while its previous ZooKeeper session is alive. As in Kafka, it exits
+    /// at once. In a live run it is started again when that session has expired, as a process supervisor would achieve.
+    pub(in crate::scenario) fn supervise_restart(&mut self, node: NodeId) {
+        let is_early = self.world.nodes.has_zookeeper() && self.awaits_session(node);
+        if let Some(live) =
+            self.live.as_mut().filter(|live| is_early && !live.restarted_early.contains(&node))
+        {
+            live.restarted_early.push(node);
+        }
+    }
+
+    /// Returns whether a broker is still starting, or is down while it is still registered.
+    fn awaits_session(&self, node: NodeId) -> bool {
+        match self.world.nodes.broker(node) {
+            Some(broker) => !broker.is_serving(),
+            None => self.look().broker_id(node).is_some_and(|broker| self.look().is_registered(broker)),
+        }
+    }
+
+    fn repeat_early_restarts(&mut self) {
+        for node in std::mem::take(&mut self.live().restarted_early) {
+            if self.awaits_session(node) {
+                self.live().restarted_early.push(node);
+            } else if !self.look().runs(node) {
+                let broker = self.world.nodes.name(node);
+                self.heading(&format!("restart {broker} again, because its previous session has expired"));
+                self.world.restart(node);
             }
         }
     }

@@ -43,6 +43,7 @@ impl Verb<Role> for verb::Restart {
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.process_in(whom, &[Status::Down], &at.argument)?;
         run.heading(&format!("restart {node_name}"));
+        run.supervise_restart(node);
         run.world.restart(node);
         run.subscribe_again(node);
         Ok(())

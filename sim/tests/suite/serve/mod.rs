@@ -35,6 +35,15 @@ fn a_killed_broker_refuses_connections_and_comes_back_on_its_port() {
 }
 
 #[test]
+fn a_broker_that_restarts_within_its_zookeeper_session_comes_up_after_it() {
+    let server = Server::start(&["--era", "2.8"]);
+    server.steps(r#"[{"kill": "broker-1"}, {"skip": "1s"}, {"restart": "broker-1"}, {"skip": "5s"}]"#);
+    assert_eq!(server.get("/state")["brokers"][1]["status"], "down");
+    server.steps(r#"[{"skip": "20s"}]"#);
+    assert!(server.client(1, "shop").is_served());
+}
+
+#[test]
 fn the_verdict_names_the_records_that_acks_1_loses() {
     let server = Server::start(&["--record-id", "value"]);
     server.steps(CREATE_ORDERS);
