@@ -22,10 +22,11 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 5] = [
+const NOT_DRAWN: [(&str, &str); 6] = [
     ("verb say", "it only adds a sentence to the story"),
     ("verb ask", "it only adds a sentence to the story"),
     ("verb answer", "it only adds a sentence to the story"),
+    ("verb skip", "outside `trial serve` it is the same as `run_for`"),
     ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];

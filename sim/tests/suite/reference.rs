@@ -27,7 +27,7 @@ const STEP_SECTIONS: &[Section] = &[
     Section {
         heading: "Time and assertions",
         examples: "flow.md#waiting-and-triggers",
-        starts: &["run_for"],
+        starts: &["run_for", "skip"],
     },
     Section { heading: "Narration", examples: "flow.md#narration", starts: &["say"] },
     Section {
@@ -44,7 +44,7 @@ const STEP_SECTIONS: &[Section] = &[
     Section {
         heading: "Admin operations",
         examples: "admin.md",
-        starts: &["create_topic", "elect_preferred"],
+        starts: &["create_topic", "elect_preferred", "set_quota"],
     },
     Section {
         heading: "Processes and machines",
