@@ -153,7 +153,7 @@ pub struct BrokerConfig {
     /// change of a log setting (release-dependent rule `log-setting-synonyms`).
     pub topic_defaults_without_synonyms: Arc<TopicConfig>,
     /// The names and values that the broker was started with, as in `server.properties`. DescribeConfigs reports them.
-    pub(crate) given: Arc<std::collections::BTreeMap<String, String>>,
+    pub given: Arc<std::collections::BTreeMap<String, String>>,
 }
 
 settings! {

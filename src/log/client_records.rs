@@ -301,7 +301,8 @@ mod tests {
 
     #[test]
     fn invalid_headers_get_the_error_of_the_release() {
-        let cases: [(fn(&mut BatchHeader), KafkaError); 10] = [
+        type Change = fn(&mut BatchHeader);
+        let cases: [(Change, KafkaError); 10] = [
             (|it| it.base_offset = Offset(i64::MAX), InvalidRecord),
             (|it| it.records_count = i32::MIN, InvalidRecord),
             (|it| it.last_offset_delta = i32::MAX, InvalidRecord),

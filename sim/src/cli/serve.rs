@@ -92,7 +92,7 @@ pub struct Serve {
 }
 
 fn brokers(text: &str) -> Result<u64, String> {
-    options::whole(text, 1..=crate::limits::BROKERS as u64)
+    options::whole(text, 1..=crate::limits::BROKERS)
 }
 
 fn port(text: &str) -> Result<u16, String> {

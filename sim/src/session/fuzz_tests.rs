@@ -8,10 +8,8 @@
 use super::verdict::Verdict;
 use super::{Input, Inspection, ListError, Next, Output, Outside, RecordId, Setup, Snapshot, state};
 use crate::library::seeds;
-use crate::scenario::report;
 use crate::scenario::source::Source;
 use crate::scenario::validate::ValidScenario;
-use crate::trace::Zoom;
 use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
@@ -224,7 +222,7 @@ impl Outside for Fuzzer<'_> {
 
 /// Writes the story of a session, and returns its verdict as JSON.
 fn verdict(snapshot: &Snapshot) -> serde_json::Value {
-    assert!(!report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, false).is_empty());
+    assert!(!super::story::story(snapshot, false).is_empty());
     serde_json::to_value(Verdict::of(snapshot)).unwrap()
 }
 
