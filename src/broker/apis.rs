@@ -127,7 +127,8 @@ impl Broker {
             // Requests of real clients about the cluster and its topics.
             (Request::CompleteMetadata(request), _) => self.on_complete_metadata(context, request, env),
             (Request::DescribeCluster(request), _) => {
-                env.reply(reply_to, self.describe_cluster(&request).into())
+                let response = self.describe_cluster(&request, env);
+                env.reply(reply_to, response.into());
             }
             (Request::DescribeTopicPartitions(request), KRaft(control)) => {
                 let limit = data.config.partition_size_limit;

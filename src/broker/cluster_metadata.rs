@@ -27,7 +27,7 @@ use crate::messages::describe_topic_partitions::{
 };
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
 use crate::metadata::image::{MetadataImage, PartitionRegistration};
-use crate::node::Env;
+use crate::node::{Env, Purpose};
 use std::collections::BTreeMap;
 
 /// Whether the broker has an `AutoTopicCreationManager`, as it does from 2.8 on. Earlier brokers create a requested
@@ -46,6 +46,7 @@ impl Broker {
         let has_manager = self.data.era.release.look_up(HAS_CREATION_MANAGER) == Some(&true);
         let (named, unknown_ids) = self.resolve_topic_ids(request);
         let mut metadata = self.data.metadata(&named, context.version);
+        metadata.controller = self.controller_for_clients(env);
         if context.version == 0 {
             self.omit_dead_replicas(&mut metadata);
         }
@@ -148,7 +149,11 @@ impl Broker {
     }
 
     /// Returns the response to a DescribeCluster request.
-    pub(super) fn describe_cluster(&self, request: &DescribeClusterRequest) -> DescribeClusterResponse {
+    pub(super) fn describe_cluster(
+        &self,
+        request: &DescribeClusterRequest,
+        env: &mut Env<'_>,
+    ) -> DescribeClusterResponse {
         let cache = &self.data.replicas.metadata;
         let live = |&(id, node): &(BrokerId, NodeId)| DescribedBroker {
             id,
@@ -167,8 +172,22 @@ impl Broker {
             }));
             brokers.sort_by_key(|broker| broker.id);
         }
-        let controller = cache.controller().map(|(id, _)| id);
-        DescribeClusterResponse { cluster_id: CLUSTER_ID, controller, brokers }
+        DescribeClusterResponse {
+            cluster_id: CLUSTER_ID,
+            controller: self.controller_for_clients(env),
+            brokers,
+        }
+    }
+
+    /// Returns the broker to which clients send admin requests. With KRaft, each response names a random live broker
+    /// (`getRandomAliveBrokerId`), so a client that cannot reach one soon tries another.
+    fn controller_for_clients(&self, env: &mut Env<'_>) -> Option<BrokerId> {
+        let cache = &self.data.replicas.metadata;
+        let live = cache.live();
+        if self.metadata_image().is_none() || live.is_empty() {
+            return cache.controller().map(|(id, _)| id);
+        }
+        Some(live[(env.entropy.draw(Purpose::LeastLoadedNode) % live.len() as u64) as usize].0)
     }
 }
 

@@ -17,6 +17,8 @@ pub type Address = (Arc<str>, u16);
 #[derive(Debug, Default)]
 pub(crate) struct Cluster {
     pub addresses: BTreeMap<BrokerId, Address>,
+    /// The rack of each broker, as the latest response has given it.
+    racks: BTreeMap<BrokerId, Option<Arc<str>>>,
     pub is_memory_full: bool,
     names: BTreeSet<&'static str>,
     /// The name of each topic id that a response has contained. A client has no other source of topic ids.
@@ -107,6 +109,15 @@ impl Context<'_> {
     pub fn address(&self, broker: BrokerId) -> (Arc<str>, i32) {
         let address = self.cluster.addresses.get(&broker);
         address.map_or((Arc::default(), -1), |(host, port)| (host.clone(), i32::from(*port)))
+    }
+
+    /// Remembers the rack that a response gives for a broker.
+    pub fn learn_rack(&mut self, broker: BrokerId, rack: Option<Arc<str>>) {
+        self.cluster.racks.insert(broker, rack);
+    }
+
+    pub fn rack(&self, broker: BrokerId) -> Option<Arc<str>> {
+        self.cluster.racks.get(&broker)?.clone()
     }
 
     /// Returns whether the process has reached its memory limit, so that new records and partitions must be refused.

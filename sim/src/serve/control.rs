@@ -144,7 +144,10 @@ async fn answer(
             "the cluster was reset or stopped before the call completed",
         )
     };
-    answer.await.map_err(ended)
+    let answer = answer.await.map_err(ended);
+    // The steps may have opened or closed a port. The port's task must have done that before the caller is answered.
+    tokio::task::yield_now().await;
+    answer
 }
 
 fn wrong_method(allowed: &'static str) -> Answer {

@@ -122,8 +122,7 @@ pub(crate) fn serve(
     let io = std::thread::spawn(move || runtime.block_on(stopped));
     let mut reset = None;
     let outcome = loop {
-        let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        setup.start_millis = since_1970.as_millis() as i64;
+        setup.start_millis = pace::real_date();
         let mut notify = |notice| match notice {
             Notice::Warning(warning) => tell(Event::Warning(warning)),
             Notice::Up => match reset.take() {

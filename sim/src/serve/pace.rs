@@ -1,7 +1,7 @@
 //! Maps the wall clock to virtual time.
 
 use kafka::time::{Micros, Time};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// How far virtual time may be ahead of the wall clock. A thread cannot sleep precisely for less than this.
 const AHEAD: Micros = Micros(200);
@@ -42,5 +42,45 @@ impl Pace {
     /// Returns how long to wait for an event at `due`. Zero means that it can be handled now.
     pub fn wait_for(&self, due: Time) -> Duration {
         Duration::from_micros(due.0.saturating_sub((self.target() + AHEAD).0))
+    }
+}
+
+/// How far the cluster's date may fall behind the real date, in milliseconds. From Kafka 4.0 on, brokers refuse records
+/// that are an hour ahead of their clocks.
+const DATE_LAG: i64 = 10 * 60_000;
+
+/// Returns the real date, in milliseconds since 1970.
+pub(super) fn real_date() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as i64
+}
+
+/// The cluster's date at virtual time 0, in milliseconds since 1970.
+pub(super) struct Date(i64);
+
+impl Date {
+    pub fn at(now: Time, date: i64) -> Date {
+        Date(date - now.millis() as i64)
+    }
+
+    /// Returns the milliseconds by which the cluster's clocks must jump to reach the date `real`, if they are far
+    /// behind it. They are after the machine has slept, or the server was stopped.
+    pub fn catch_up(&mut self, now: Time, real: i64) -> Option<i64> {
+        let lag = Some(Date::at(now, real).0 - self.0).filter(|lag| *lag > DATE_LAG)?;
+        self.0 += lag;
+        Some(lag)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_date_jumps_once_after_a_long_stop_and_never_back() {
+        let mut date = Date::at(Time(5_000_000), 1_000_000);
+        assert_eq!(date.catch_up(Time(6_000_000), 1_060_000), None);
+        assert_eq!(date.catch_up(Time(6_000_000), 4_601_000), Some(3_600_000));
+        assert_eq!(date.catch_up(Time(6_000_000), 4_601_000), None);
+        assert_eq!(date.catch_up(Time(86_400_000_000), 4_602_000), None);
     }
 }

@@ -3,7 +3,7 @@
 
 use super::chaos::{Chaos, Ending};
 use super::control::{Answer, Call, Query};
-use super::pace::Pace;
+use super::pace::{Date, Pace, real_date};
 use super::view::Beginning;
 use super::{Message, Options};
 use crate::scenario::validate::ValidScenario;
@@ -56,6 +56,7 @@ pub(super) struct Server<'a> {
     notify: &'a mut dyn FnMut(Notice),
     /// `None` until the cluster is up.
     pace: Option<Pace>,
+    date: Option<Date>,
     /// The message that is handled once virtual time has reached its arrival.
     arrived: Option<Message>,
     connections: BTreeMap<u64, Connection>,
@@ -89,6 +90,7 @@ impl<'a> Server<'a> {
             ports,
             notify,
             pace: None,
+            date: None,
             arrived: None,
             connections: BTreeMap::new(),
             lists: BTreeMap::new(),
@@ -213,6 +215,12 @@ impl<'a> Server<'a> {
             if let Some(slipped) = pace.adjust(now, due) {
                 return Next::Input(Input::Slipped(slipped));
             }
+            let real = real_date();
+            if let Some(lag) = self.date.get_or_insert_with(|| Date::at(now, real)).catch_up(now, real) {
+                self.last_list += 1;
+                let json = format!(r#"[{{"age": "{lag}ms", "allow_no_effect": true}}]"#);
+                return Next::Input(Input::Steps { id: self.last_list, json });
+            }
             if let Some(message) = self.arrived.take() {
                 match self.on_message(message) {
                     Some(next) => return next,
@@ -276,7 +284,9 @@ impl Outside for Server<'_> {
                     }
                     Err(ListError::Failed(unmet)) => Answer::error(StatusCode::CONFLICT, &unmet.to_string()),
                 };
-                answer.send(self.lists.remove(&id).expect("a list of steps has a caller"));
+                if let Some(caller) = self.lists.remove(&id) {
+                    answer.send(caller);
+                }
             }
             Output::Warning(warning) => (self.notify)(Notice::Warning(warning)),
             Output::Reported(outcome) => {

@@ -92,7 +92,8 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     }))
 }
 
-fn endpoint(broker: BrokerId, rack: Option<Arc<str>>, context: &Context<'_>) -> Struct {
+fn endpoint(broker: BrokerId, rack: Option<Arc<str>>, context: &mut Context<'_>) -> Struct {
+    context.learn_rack(broker, rack.clone());
     let (host, port) = context.address(broker);
     fields! { Host: host, Port: port, Rack: rack }
 }

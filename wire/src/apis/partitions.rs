@@ -238,7 +238,7 @@ impl Leaders {
     pub fn endpoints(self, context: &Context<'_>) -> Option<Vec<Struct>> {
         let endpoint = |broker: BrokerId| {
             let (host, port) = context.address(broker);
-            fields! { NodeId: broker, Host: host, Port: port }
+            fields! { NodeId: broker, Host: host, Port: port, Rack: context.rack(broker) }
         };
         (!self.0.is_empty()).then(|| self.0.into_iter().map(endpoint).collect())
     }
