@@ -1,6 +1,7 @@
 // Command serve is the franz-go client and the kfake cluster of `tools/measure-real-kafka FOLDER serve`.
 //
 //	serve first ADDRESS           creates a topic with three replicas, and ends when one record is acknowledged
+//	serve topic ADDRESS           creates the topic of the throughput test; Kafka's tool cannot do that on kfake
 //	serve kfake PORT PORT PORT    runs three kfake brokers on loopback until it is killed
 package main
 
@@ -26,6 +27,13 @@ func main() {
 	switch {
 	case len(os.Args) == 3 && os.Args[1] == "first":
 		check(writeFirstRecord(os.Args[2]))
+	case len(os.Args) == 3 && os.Args[1] == "topic":
+		client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[2]))
+		check(err)
+		size := kadm.StringPtr("8388608")
+		settings := map[string]*string{"segment.bytes": size, "retention.bytes": size}
+		_, err = kadm.NewClient(client).CreateTopic(context.Background(), 6, 3, settings, "served")
+		check(err)
 	case len(os.Args) == 5 && os.Args[1] == "kfake":
 		var ports []int
 		for _, text := range os.Args[2:] {
@@ -37,7 +45,7 @@ func main() {
 		check(err)
 		select {}
 	default:
-		log.Fatal("usage: serve first ADDRESS | serve kfake PORT PORT PORT")
+		log.Fatal("usage: serve first|topic ADDRESS | serve kfake PORT PORT PORT")
 	}
 }
 
