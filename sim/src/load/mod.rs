@@ -33,7 +33,9 @@ mod step;
 mod storage;
 mod usage;
 
-pub(crate) use call::{Client, Outgoing, request_size};
+#[cfg(feature = "cli")]
+pub(crate) use call::request_size;
+pub(crate) use call::{Client, Outgoing};
 pub(crate) use incoming::Inbound;
 pub(crate) use resource::Resource;
 pub(crate) use spec::*;

@@ -13,10 +13,10 @@ mod reads;
 mod record_id;
 mod writes;
 
-pub(crate) use application::{ApplicationAccount, ApplicationLoss};
-pub(crate) use judged::Judgement;
-pub(crate) use reads::Skipped;
+pub(crate) use application::ApplicationAccount;
 pub(crate) use record_id::RecordId;
+#[cfg(feature = "cli")]
+pub(crate) use {application::ApplicationLoss, judged::Judgement, reads::Skipped};
 
 use super::transactions::{End, TransactionKey};
 use super::{Checks, Context, Finding};
