@@ -72,6 +72,26 @@ fn partition() -> TopicPartition {
     TopicPartition::new("t", 0)
 }
 
+/// Returns a change of the replica on broker `id` that affects only the batches after the first `kept`, and that
+/// commits the batches from the index `committed_from` on.
+fn plain_change(id: u16, kept: usize, committed_from: usize) -> Change {
+    Change {
+        node: NodeId(id),
+        index: usize::from(id) - 1,
+        kept,
+        cut: false,
+        role_changed: false,
+        isr_changed: false,
+        minimum_changed: false,
+        epochs_changed: false,
+        start_rose: false,
+        admitted: Vec::new(),
+        lost_over_restart: None,
+        high_watermark_before: None,
+        committed_from,
+    }
+}
+
 impl Small {
     /// Creates brokers with these logs. Broker 1 is the leader in leader epoch `epoch`, all brokers are in the ISR, and
     /// every high watermark is at offset `at`.
@@ -145,23 +165,8 @@ impl Small {
 
     /// Notifies the checkers that the replica on broker `id` has changed. Returns the names of the violated properties.
     fn change(&mut self, id: u16, tweak: impl FnOnce(&mut Change)) -> Vec<&'static str> {
-        let index = usize::from(id) - 1;
-        let kept = self.ghost().replicas[index].batches.len();
-        let mut change = Change {
-            node: NodeId(id),
-            index,
-            kept,
-            cut: false,
-            role_changed: false,
-            isr_changed: false,
-            minimum_changed: false,
-            epochs_changed: false,
-            start_rose: false,
-            admitted: Vec::new(),
-            lost_over_restart: None,
-            high_watermark_before: None,
-            committed_from: self.ghost().committed.len(),
-        };
+        let kept = self.ghost().replicas[usize::from(id) - 1].batches.len();
+        let mut change = plain_change(id, kept, self.ghost().committed.len());
         tweak(&mut change);
         let Small { nodes, history, ledger, force, findings, resets, .. } = self;
         findings.clear();

@@ -55,6 +55,16 @@ fn marker(marker: ControlRecord) -> RecordBatch {
 const COMMIT: ControlRecord = ControlRecord::Commit { coordinator_epoch: 0 };
 const ABORT: ControlRecord = ControlRecord::Abort { coordinator_epoch: 0 };
 
+/// Returns the context in which a checker examines the first event, at time zero.
+fn first_event<'a>(
+    nodes: &'a Nodes,
+    ledger: &'a Ledger,
+    force: &'a [bool],
+    findings: &'a mut Vec<Finding>,
+) -> Context<'a> {
+    Context { at: Time::ZERO, event: EventId(1), nodes, ledger, force, findings }
+}
+
 impl Wire {
     fn new() -> Wire {
         let Small { nodes, history, .. } = Small::new([""; 3], 0, 0);
@@ -126,30 +136,9 @@ impl Wire {
             seen.end = info.last_offset + 1;
             seen.high_watermark = if commits { seen.end } else { seen.high_watermark };
         }
-        let change = Change {
-            node: NodeId(1),
-            index: 0,
-            kept: self.log.len() - 1,
-            cut: false,
-            role_changed: false,
-            isr_changed: false,
-            minimum_changed: false,
-            epochs_changed: false,
-            start_rose: false,
-            admitted: Vec::new(),
-            lost_over_restart: None,
-            high_watermark_before: None,
-            committed_from: ghost.commit(0, Offset::ZERO, Time::ZERO),
-        };
+        let change = plain_change(1, self.log.len() - 1, ghost.commit(0, Offset::ZERO, Time::ZERO));
         let mut findings = Vec::new();
-        let mut context = Context {
-            at: Time::ZERO,
-            event: EventId(1),
-            nodes: &self.nodes,
-            ledger,
-            force,
-            findings: &mut findings,
-        };
+        let mut context = first_event(&self.nodes, ledger, force, &mut findings);
         appended_once::on_change(&change, ghost, &mut context);
         exactly_once_append::on_change(&change, ghost, &mut context);
         self.checks.record_violations(findings, Time::ZERO, EventId(1));
@@ -287,14 +276,7 @@ impl Wire {
     fn violated(&self) -> Vec<&'static str> {
         let (audit, mut findings) = (self.audit(), Vec::new());
         let Checks { history, ledger, force, consumed, clocks, violations, .. } = &self.checks;
-        let mut context = Context {
-            at: Time::ZERO,
-            event: EventId(1),
-            nodes: &self.nodes,
-            ledger,
-            force,
-            findings: &mut findings,
-        };
+        let mut context = first_event(&self.nodes, ledger, force, &mut findings);
         acked_durable::finish(&audit, history, &mut context);
         whole_transaction::finish(&audit, consumed, history, clocks, &mut context);
         committed_read::finish(&audit.written, &mut context);
