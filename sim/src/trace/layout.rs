@@ -155,6 +155,19 @@ pub(crate) fn counted(number: u64, one: &str, several: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { several })
 }
 
+/// Formats a range of offsets that includes both ends, such as `offset 3` or `offsets 3 to 5`.
+pub(crate) fn offset_range(first: i64, last: i64) -> String {
+    if first == last { format!("offset {first}") } else { format!("offsets {first} to {last}") }
+}
+
+/// Returns the first `most` characters of a text, followed by `…` if the text is longer.
+pub(crate) fn abbreviated(text: &str, most: usize) -> Cow<'_, str> {
+    match text.char_indices().nth(most) {
+        Some((end, _)) => format!("{}…", &text[..end]).into(),
+        None => text.into(),
+    }
+}
+
 /// Formats a duration as a number of milliseconds, rounded to `decimals` (at most 3) decimals. Zero has no decimals.
 pub(crate) fn milliseconds(span: Micros, decimals: u32) -> String {
     let (scale, width) = (10_u64.pow(decimals), decimals as usize);

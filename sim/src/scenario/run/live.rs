@@ -15,6 +15,7 @@ use crate::scenario::step::Step;
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::verbs::AddedStep;
 use crate::scenario::words::Role;
+use crate::trace::layout::abbreviated;
 use crate::trace::recorder::Voice;
 use crate::world::World;
 use crate::world::nodes::CLIENT_PREFIX;
@@ -286,9 +287,7 @@ impl<'a> Runner<'a> {
         let posted::Posted { steps, unused } =
             posted::read(json, (self.ready.scenario(), self.era), names, metadata)?;
         let text = json.split_whitespace().collect::<Vec<_>>().join(" ");
-        let quoted =
-            text.char_indices().nth(QUOTED).map_or(text.clone(), |(end, _)| format!("{}…", &text[..end]));
-        let path = Path::default().key(POSTED).index(id as usize).key(&quoted);
+        let path = Path::default().key(POSTED).index(id as usize).key(&abbreviated(&text, QUOTED));
         names.steps(&steps, &path).map_err(|(_, problem)| problem)?;
         if any_condition(&steps, &watch::asks_for_quiet) {
             self.quiet.get_or_insert_default();

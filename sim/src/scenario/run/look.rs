@@ -3,6 +3,7 @@
 //!
 //! The queries read the same state as the property checkers: znodes, the state of each replica, and disks.
 
+use crate::kernel::external::MOST_CLIENT_IDS;
 use crate::record_name;
 use crate::scenario::problem::Problem;
 use crate::scenario::words::Role;
@@ -125,8 +126,10 @@ impl<'a> Look<'a> {
                         "this run uses ZooKeeper, so it has no separate controller nodes: one of the \
                          brokers is the controller",
                     ),
-                    false if crate::world::nodes::is_external_name(name) => problem
-                        .help("real clients exist only in `trial serve`, which tells 500 client ids apart"),
+                    false if crate::world::nodes::is_external_name(name) => problem.help(format!(
+                        "real clients exist only in `trial serve`, which tells {MOST_CLIENT_IDS} client \
+                         ids apart"
+                    )),
                     false => problem,
                 }
             }),

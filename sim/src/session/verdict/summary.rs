@@ -1,7 +1,7 @@
 //! The verdict of a session in words. Losses and violations come first, and long lists are shortened.
 
 use super::{Application, LostRecord, Records, Verdict};
-use crate::trace::layout::{counted, harmless};
+use crate::trace::layout::{abbreviated, counted, harmless, offset_range};
 use std::collections::BTreeSet;
 
 /// The most entries of one list that the text shows.
@@ -36,19 +36,12 @@ fn shortened(lines: impl Iterator<Item = String>, count: usize) -> impl Iterator
 
 /// Returns the first ids of a list with `count` entries, in quotes.
 fn ids<'a>(ids: impl Iterator<Item = &'a str>, count: u64) -> String {
-    let quoted = |id: &str| match id.char_indices().nth(LONGEST_ID) {
-        Some((end, _)) => format!("\"{}…\"", &id[..end]),
-        None => format!("\"{id}\""),
-    };
+    let quoted = |id: &str| format!("\"{}\"", abbreviated(id, LONGEST_ID));
     let shown: Vec<String> = ids.take(MOST_SHOWN).map(quoted).collect();
     match count.saturating_sub(shown.len() as u64) {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),
     }
-}
-
-fn offsets(first: i64, last: i64) -> String {
-    if first == last { format!("offset {first}") } else { format!("offsets {first} to {last}") }
 }
 
 fn lost_records(all: &Records) -> Vec<String> {
@@ -69,8 +62,10 @@ fn lost_records(all: &Records) -> Vec<String> {
     let runs = all.lost.chunk_by(follows);
     let line = |run: &[LostRecord]| {
         let LostRecord { topic, partition, offset, cause, .. } = &run[0];
-        let place = offset
-            .map_or_else(|| records(run.len() as u64), |first| offsets(first, first + run.len() as i64 - 1));
+        let place = offset.map_or_else(
+            || records(run.len() as u64),
+            |first| offset_range(first, first + run.len() as i64 - 1),
+        );
         let named = run.iter().filter_map(|lost| lost.id.as_deref());
         match named.clone().count() {
             0 => format!("{topic}-{partition} {place}: {cause}"),
@@ -138,7 +133,7 @@ fn skipped(all: &Records) -> Vec<String> {
             one.group,
             one.topic,
             one.partition,
-            offsets(one.first_offset, one.last_offset)
+            offset_range(one.first_offset, one.last_offset)
         )
     });
     [heading].into_iter().chain(shortened(lines, all.skipped.len())).collect()

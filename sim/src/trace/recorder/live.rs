@@ -10,7 +10,7 @@ use super::{Entry, Fact, Known, Line, MessageEvent, Moment, Recorder, Voice, lin
 use crate::trace::Zoom;
 use crate::trace::kept::{Kept, Source};
 use crate::trace::lanes;
-use crate::trace::layout::harmless;
+use crate::trace::layout::{abbreviated, harmless};
 use crate::trace::lines::{Scene, plain};
 use crate::world::facts::EventId;
 use crate::world::nodes::{ALL_CLIENTS, Nodes, Process};
@@ -271,10 +271,7 @@ fn broker_states(nodes: &Nodes) -> Arc<str> {
 
 /// Returns at most `most` characters of a text that may come from a client, without control characters.
 pub(super) fn shortened(text: &str, most: usize) -> String {
-    match text.char_indices().nth(most) {
-        Some((end, _)) => format!("{}…", harmless(&text[..end])),
-        None => harmless(text).into_owned(),
-    }
+    harmless(&abbreviated(text, most)).into_owned()
 }
 
 /// Returns whether a field of an event is small enough to be stored with the event's line.

@@ -4,6 +4,7 @@
 use super::live::shortened;
 use super::{Fact, MessageEvent};
 use crate::trace::fact::word;
+use crate::trace::layout::offset_range;
 use crate::trace::lines::{Scene, Wording, isr, plain};
 use crate::trace::{Zoom, group_lines, transaction_lines};
 use kafka::coordinator::is_internal;
@@ -213,10 +214,7 @@ impl Leaders {
 
 /// Describes a truncation of a log that ended at `from` and now ends at `to`. `first` is the first removed offset.
 fn truncation(partition: TopicPartition, first: Offset, from: Offset, to: Offset) -> String {
-    let offsets = match from.0 - 1 {
-        last if last == first.0 => format!("offset {last}"),
-        last => format!("offsets {first} to {last}"),
-    };
+    let offsets = offset_range(first.0, from.0 - 1);
     match to > from {
         true => format!("{partition}: EMPTIES its log to start at offset {to}: drops {offsets}"),
         false => format!("{partition}: TRUNCATES its log {from} → {to}: drops {offsets}"),

@@ -1,6 +1,6 @@
 //! Counts the ordinary traffic of real clients between two lines of the timeline.
 
-use crate::trace::layout::few;
+use crate::trace::layout::{counted, few};
 use kafka::ids::Topic;
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::ControlRecord;
@@ -40,18 +40,18 @@ impl Traffic {
 
     /// Describes the traffic, or returns `None` if there was none.
     pub fn in_words(&self) -> Option<String> {
-        let counted = |count: u64, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
         let records = |verb: &str, preposition: &str, by_topic: &BTreeMap<Topic, u64>| {
             let topics: Vec<&str> = by_topic.keys().map(|topic| topic.name()).collect();
-            let records = counted(by_topic.values().sum(), "record");
+            let records = counted(by_topic.values().sum(), "record", "records");
             (!topics.is_empty()).then(|| format!("{verb} {records} {preposition} {}", few(&topics, ", ")))
         };
         let parts = [
             records("write", "to", &self.written),
             records("fetch", "from", &self.fetched),
             (self.offset_commits > 0)
-                .then(|| format!("make {}", counted(self.offset_commits, "offset commit"))),
-            (self.transactions > 0).then(|| format!("commit {}", counted(self.transactions, "transaction"))),
+                .then(|| format!("make {}", counted(self.offset_commits, "offset commit", "offset commits"))),
+            (self.transactions > 0)
+                .then(|| format!("commit {}", counted(self.transactions, "transaction", "transactions"))),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
         let when = match (self.first.millis(), self.last.millis()) {
