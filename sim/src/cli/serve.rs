@@ -147,11 +147,15 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
         Event::Warning(warning) => out.error(&format!("warning: {warning}\n")),
         Event::Ended { snapshot, is_reset, faults } => {
             injected += faults;
-            let verdict = Verdict::of(snapshot);
             clusters += 1;
+            // Without a command, only the last cluster has a verdict. Tests that reset the cluster often do not read
+            // the server's output, so a full pipe would block it.
+            if is_reset && options.command.is_empty() {
+                return;
+            }
+            let verdict = Verdict::of(snapshot);
             is_ok &= verdict.is_ok();
-            // Tests that reset the cluster often do not read the server's output, so a full pipe would block it.
-            if is_reset && (verdict.is_ok() || options.command.is_empty()) {
+            if is_reset && verdict.is_ok() {
                 return;
             }
             if is_reset {
@@ -159,9 +163,6 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
             }
             verdict.lines().iter().for_each(|line| out.line(line));
             out.line(&super::run::hash_line(&snapshot.ready, &snapshot.result));
-            if options.command.is_empty() {
-                is_ok = verdict.is_ok();
-            }
         }
     })?;
     match (&repeat, injected) {

@@ -94,7 +94,6 @@ impl World {
         self.metrics.add_node();
         self.moments.iter_mut().for_each(|moments| moments.add_node());
         let event = self.begin(EventKind::Start, node, EventId::default(), 1);
-        self.observe_external(node, event, ExternalTraffic::Joined);
         self.finish(event);
         node
     }
@@ -149,12 +148,11 @@ impl World {
     }
 
     /// Adds an input from outside the simulation to the run's hash, as an event of its own.
-    pub(crate) fn hash_external(&mut self, input: &[u8]) -> EventId {
+    pub(crate) fn hash_external(&mut self, input: &[u8]) {
         let node = self.nodes.all_clients.expect("the cluster accepts external clients");
         let event = self.begin(EventKind::Command, node, EventId::default(), 0);
         self.kernel.hash.put_bytes(input);
         self.finish(event);
-        event
     }
 
     /// Handles what arrives for an external node.

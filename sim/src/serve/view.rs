@@ -4,7 +4,6 @@
 use super::control::Answer;
 use crate::session::journal::Journal;
 use crate::session::{Input, Next, Setup, story};
-use bytes::Bytes;
 use hyper::StatusCode;
 use kafka::time::Time;
 use std::sync::Arc;
@@ -59,12 +58,7 @@ impl Beginning {
             self.exceeded = Some(format!("{MOST_INPUTS} requests or {} MiB of requests", MOST_BYTES >> 20));
             return;
         }
-        let mut input = input.clone();
-        // A frame shares its connection's read buffer, which can be much larger than the frame.
-        if let Input::Frame { frame, .. } = &mut input {
-            *frame = Bytes::copy_from_slice(frame);
-        }
-        inputs.push((now, input));
+        inputs.push((now, input.clone()));
     }
 
     /// Says which part of the session the page shows, unless it shows all of it.

@@ -10,8 +10,6 @@ use kafka::messages::{Request, Response};
 /// Something that an external client has sent or received.
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum ExternalTraffic<'a> {
-    /// The client's node was added.
-    Joined,
     /// A request has left the client.
     Request { connection: ConnectionId, call: CallId, broker: NodeId, request: &'a Request },
     /// A response has reached the client.
@@ -35,7 +33,6 @@ impl World {
                 self.checks.on_external_response(exchange(connection, call), response);
             }
             ExternalTraffic::Closed { connection } => self.checks.on_external_close(connection),
-            ExternalTraffic::Joined => {}
         }
     }
 
