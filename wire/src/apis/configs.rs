@@ -3,8 +3,7 @@
 //! A request that alters several resources becomes one request for each. Only topics and brokers are resources:
 //! loggers, client metrics and groups get INVALID_REQUEST.
 
-use super::Translation;
-use super::topics::error_fields;
+use super::{Translation, error_fields};
 use crate::context::Context;
 use crate::value::Struct;
 use crate::{MOST_REQUESTS, Refusal};

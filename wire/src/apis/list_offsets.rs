@@ -1,7 +1,7 @@
 //! ListOffsets: every client asks as a consumer, whatever replica id it sends.
 
 use super::Translation;
-use super::partitions::{Layout, Requested, isolation_level, leader_epoch};
+use super::partitions::{Requested, TOPICS, isolation_level, leader_epoch};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
@@ -12,14 +12,6 @@ use kafka::messages::ApiKey;
 use kafka::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
 use kafka::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
 use kafka::time::Timestamp;
-
-const LAYOUT: Layout = Layout {
-    topics: "Topics",
-    name: "Name",
-    partitions: "Partitions",
-    number: "PartitionIndex",
-    has_ids: None,
-};
 
 /// The special timestamps, each with the first version that has it. Without tiered storage, the earliest local offset
 /// (-4) is the log start offset, and the earliest offset pending upload (-6) does not exist.
@@ -36,7 +28,7 @@ const SPECIAL_TIMESTAMPS: [(i64, i16, OffsetQuery); 6] = [
 const CHECKS_TIMESTAMP_VERSION: &[(Release, Release)] = &[(Release::new(3, 9, 0), Release::NEXT)];
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let listed = LAYOUT.read(request, context)?;
+    let listed = TOPICS.read(request, context)?;
     if context.version == 0 {
         return Ok(segment_offsets(listed));
     }
@@ -57,7 +49,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let request =
         ListOffsetsRequest { isolation: isolation.unwrap_or_default(), replica: BrokerId::NONE, partitions };
     Ok(Translation::one(request, |response: ListOffsetsResponse, _| {
-        LAYOUT.write_in_order(requested, response.partitions, |_, result| {
+        TOPICS.write_in_order(requested, response.partitions, |_, result| {
             match result.and_then(|(_, listed)| listed.map_err(ErrorCode::from)) {
                 Ok(it) => {
                     fields! { Timestamp: it.timestamp.0, Offset: it.offset, LeaderEpoch: it.leader_epoch }
@@ -100,7 +92,7 @@ fn segment_offsets(listed: Vec<(Requested, &Struct)>) -> Translation {
         requested.push(one);
     }
     Translation::one(request, |response: SegmentOffsetsResponse, _| {
-        LAYOUT.write_in_order(requested, response.partitions, |_, result| {
+        TOPICS.write_in_order(requested, response.partitions, |_, result| {
             match result.and_then(|(_, offsets)| offsets.map_err(ErrorCode::from)) {
                 Ok(offsets) => fields! { OldStyleOffsets: offsets },
                 Err(error) => fields! { ErrorCode: error },

@@ -2,7 +2,7 @@
 //!
 //! The cluster has no authorizer, so a client is authorized for every operation.
 
-use super::Translation;
+use super::{Translation, topic_id};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
@@ -32,18 +32,17 @@ const HAS_TOPIC_IDS: i16 = 12;
 
 pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let listed = request.structs("Topics");
-    let id = |topic: &Struct| Some(TopicId(topic.uuid("TopicId"))).filter(|id| id.0 != 0);
     if context.version < HAS_TOPIC_IDS
-        && listed.iter().any(|topic| topic.is_null("Name") || id(topic).is_some())
+        && listed.iter().any(|topic| topic.is_null("Name") || topic_id(topic).is_some())
     {
         let refused = |topic: &Struct| {
-            fields! { ErrorCode: KafkaError::InvalidRequest, Name: topic.str("Name"), TopicId: id(topic) }
+            fields! { ErrorCode: KafkaError::InvalidRequest, Name: topic.str("Name"), TopicId: topic_id(topic) }
         };
         return Ok(Translation::immediate(
             fields! { Topics: listed.iter().map(refused).collect::<Vec<_>>() },
         ));
     }
-    let ids: BTreeSet<TopicId> = listed.iter().filter_map(id).collect();
+    let ids: BTreeSet<TopicId> = listed.iter().filter_map(topic_id).collect();
     let names: BTreeSet<Arc<str>> =
         listed.iter().filter(|_| ids.is_empty()).map(|it| it.str("Name")).collect();
     let (mut topics, mut refused) = (Vec::new(), Vec::new());

@@ -26,6 +26,7 @@ use crate::context::Context;
 use crate::value::Struct;
 use kafka::era::Release;
 use kafka::error::KafkaError;
+use kafka::ids::TopicId;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::{ApiKey, Request, Response};
 use std::collections::BTreeSet;
@@ -139,6 +140,17 @@ fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
     let mut seen = BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));
     names
+}
+
+/// Returns the field `TopicId` of a request's topic, unless it is zero, which stands for no id.
+fn topic_id(topic: &Struct) -> Option<TopicId> {
+    Some(TopicId(topic.uuid("TopicId"))).filter(|id| id.0 != 0)
+}
+
+/// Returns the fields `ErrorCode` and `ErrorMessage`.
+fn error_fields(error: Option<ApiError>) -> Struct {
+    let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
+    fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
 }
 
 /// Shortens an error message to about [`LONGEST_MESSAGE`] bytes.

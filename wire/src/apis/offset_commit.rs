@@ -5,7 +5,7 @@
 //! - Version 0 of OffsetCommit, which stores offsets in ZooKeeper, and is not offered.
 //! - The commit timestamp that a client can set in version 1 of OffsetCommit. The broker's time is used.
 
-use super::partitions::{Layout, Requested, accepted, keep_last, leader_epoch};
+use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::Refusal;
@@ -20,15 +20,8 @@ use kafka::messages::txn_offset_commit::{
 };
 use kafka::time::Micros;
 
-const DELETE: Layout = Layout {
-    topics: "Topics",
-    name: "Name",
-    partitions: "Partitions",
-    number: "PartitionIndex",
-    has_ids: None,
-};
-const COMMIT: Layout = Layout { has_ids: Some(10), ..DELETE };
-const TXN_COMMIT: Layout = Layout { has_ids: Some(6), ..DELETE };
+const COMMIT: Layout = Layout { has_ids: Some(10), ..TOPICS };
+const TXN_COMMIT: Layout = Layout { has_ids: Some(6), ..TOPICS };
 
 /// The first version of TxnOffsetCommit that supports TRANSACTION_ABORTABLE (KIP-890).
 const KNOWS_ABORTABLE: i16 = 4;
@@ -112,10 +105,10 @@ pub(super) fn commit_in_transaction(
 }
 
 pub(super) fn delete(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let requested: Vec<Requested> = DELETE.read(request, context)?.into_iter().map(|(one, _)| one).collect();
+    let requested: Vec<Requested> = TOPICS.read(request, context)?.into_iter().map(|(one, _)| one).collect();
     let delete = OffsetDeleteRequest::new(request.str("GroupId"), accepted(&requested));
     Ok(Translation::one(delete, |response: OffsetDeleteResponse, context| match response.error {
         Some(error) => fields! { ErrorCode: error },
-        None => DELETE.write_errors("ErrorCode", requested, response.partitions, context),
+        None => TOPICS.write_errors("ErrorCode", requested, response.partitions, context),
     }))
 }

@@ -7,7 +7,7 @@
 //! are ignored, as Kafka does for classic groups.
 
 use super::Translation;
-use super::partitions::{Layout, Requested, TopicKey, accepted};
+use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
@@ -26,13 +26,7 @@ const HAS_GROUP_LIST: i16 = 8;
 /// The first version that has topic ids instead of names.
 const HAS_IDS: i16 = 10;
 
-const RESPONSE: Layout = Layout {
-    topics: "Topics",
-    name: "Name",
-    partitions: "Partitions",
-    number: "PartitionIndex",
-    has_ids: Some(HAS_IDS),
-};
+const RESPONSE: Layout = Layout { has_ids: Some(HAS_IDS), ..TOPICS };
 const REQUEST: Layout = Layout { partitions: "PartitionIndexes", ..RESPONSE };
 
 /// A group in a request.

@@ -1,9 +1,8 @@
 //! The APIs of operators' tools: ElectLeaders, AlterPartitionReassignments, ListPartitionReassignments, DeleteRecords,
 //! DescribeProducers, DescribeLogDirs and DescribeAcls.
 
-use super::Translation;
-use super::partitions::{Layout, Requested, TopicKey};
-use super::topics::error_fields;
+use super::partitions::{Layout, Requested, TOPICS, TopicKey};
+use super::{Translation, error_fields};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
@@ -26,15 +25,6 @@ use kafka::messages::list_partition_reassignments::{
 };
 use kafka::time::Micros;
 use std::collections::BTreeMap;
-
-/// The field names that most of these APIs use for their partitions.
-const TOPICS: Layout = Layout {
-    topics: "Topics",
-    name: "Name",
-    partitions: "Partitions",
-    number: "PartitionIndex",
-    has_ids: None,
-};
 
 /// The field names in the requests of ListPartitionReassignments and DescribeProducers.
 const INDEXES: Layout = Layout { partitions: "PartitionIndexes", ..TOPICS };

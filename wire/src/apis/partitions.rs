@@ -32,6 +32,15 @@ pub(super) struct Layout {
     pub has_ids: Option<i16>,
 }
 
+/// The field names that most APIs use for their partitions.
+pub(super) const TOPICS: Layout = Layout {
+    topics: "Topics",
+    name: "Name",
+    partitions: "Partitions",
+    number: "PartitionIndex",
+    has_ids: None,
+};
+
 /// One partition of a request.
 #[derive(Clone, Debug)]
 pub(super) struct Requested {

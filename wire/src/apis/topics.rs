@@ -4,14 +4,14 @@
 //! The other entries are sent to the broker in one request.
 
 use super::configs::config_fields;
-use super::{Translation, error_message};
+use super::{Translation, error_fields, topic_id};
 use crate::Refusal;
 use crate::context::{Context, MOST_TOPIC_NAMES};
 use crate::value::Struct;
 use kafka::admin::validate_topic_name;
 use kafka::era::{Era, Release};
 use kafka::error::{ErrorCode, KafkaError};
-use kafka::ids::{BrokerId, Topic, TopicId};
+use kafka::ids::{BrokerId, Topic};
 use kafka::messages::api_error::ApiError;
 use kafka::messages::complete_create_partitions::{
     CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
@@ -71,11 +71,6 @@ fn results<K, S: Ord, R>(
         });
         (key, result)
     })
-}
-
-pub(super) fn error_fields(error: Option<ApiError>) -> Struct {
-    let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
-    fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
 }
 
 fn by_name(request: &Struct) -> impl Iterator<Item = (Arc<str>, &Struct)> {
@@ -162,10 +157,9 @@ fn new_topic(entry: &Struct, release: Release) -> Result<NewTopic, ApiError> {
 pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut delete = CompleteDeleteTopicsRequest::default();
     delete.timeout = timeout(request);
-    let id = |topic: &Struct| Some(TopicId(topic.uuid("TopicId"))).filter(|id| id.0 != 0);
     let names = request.strs("TopicNames").into_iter().map(|name| (Some(name), None));
-    let keys =
-        names.chain(request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), id(topic))));
+    let keys = names
+        .chain(request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), topic_id(topic))));
     let entries = entries(keys.map(|key| (key, ())), |key, ()| {
         let invalid = |message: &str| Err(ApiError::new(KafkaError::InvalidRequest, message));
         let key = match key {
@@ -216,6 +210,7 @@ mod tests {
     use super::*;
     use crate::context::{Cluster, Origin};
     use kafka::command::OperatorError;
+    use kafka::ids::TopicId;
     use kafka::messages::create_topics::CreateTopicsResponse;
     use kafka::messages::{Request, Response};
 

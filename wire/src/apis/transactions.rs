@@ -1,7 +1,7 @@
 //! The APIs of the transaction coordinator: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn,
 //! DescribeTransactions and ListTransactions. The coordinator itself chooses the error codes for old versions.
 
-use super::partitions::{Layout, accepted};
+use super::partitions::{Layout, TOPICS, accepted};
 use super::{COORDINATOR_IS_FULL, Translation, distinct};
 use crate::Refusal;
 use crate::context::Context;
@@ -25,16 +25,8 @@ use kafka::time::Micros;
 /// The producer id and epoch that mean "no producer".
 const NO_PRODUCER: ProducerIdAndEpoch = (-1, -1);
 
-/// The partitions of one transaction in an AddPartitionsToTxn request.
-const TO_ADD: Layout = Layout {
-    topics: "Topics",
-    name: "Name",
-    partitions: "Partitions",
-    number: "PartitionIndex",
-    has_ids: None,
-};
 /// The results of one transaction in an AddPartitionsToTxn response to a broker.
-const ADDED: Layout = Layout { topics: "TopicResults", partitions: "ResultsByPartition", ..TO_ADD };
+const ADDED: Layout = Layout { topics: "TopicResults", partitions: "ResultsByPartition", ..TOPICS };
 /// The results in an AddPartitionsToTxn response to a producer.
 const ADDED_FOR_PRODUCER: Layout = Layout { topics: "ResultsByTopicV3AndBelow", ..ADDED };
 
@@ -80,7 +72,7 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
     let entries = if is_of_producer { &of_producer[..] } else { request.structs("Transactions") };
     let (mut requests, mut transactions) = (Vec::new(), Vec::new());
     for entry in entries {
-        let mut requested = TO_ADD.read_numbers(entry, context)?;
+        let mut requested = TOPICS.read_numbers(entry, context)?;
         // Only a broker may add an internal topic, and it adds only the offsets topic.
         let is_forbidden = |name: &str| is_internal(name) && (is_of_producer || name != OFFSETS_TOPIC);
         for one in &mut requested {
