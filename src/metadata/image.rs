@@ -281,21 +281,22 @@ impl MetadataImage {
 
     /// Returns a dynamic setting of one broker, or the cluster-wide default if `broker` is `None`.
     pub(crate) fn broker_setting(&self, broker: Option<BrokerId>, name: &str) -> Option<&str> {
+        Some(&**self.broker_settings(broker)?.get(name)?)
+    }
+
+    /// Returns the dynamic settings of one broker, or the cluster-wide defaults if `broker` is `None`.
+    fn broker_settings(&self, broker: Option<BrokerId>) -> Option<&Settings> {
         let resource = broker.map_or(String::new(), |broker| broker.to_string());
-        Some(&**self.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()))?.get(name)?)
+        self.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()))
     }
 
     /// Returns a copy of the settings of a topic or a broker, or of the cluster-wide defaults.
     pub(crate) fn stored_settings(&self, resource: ConfigResource) -> StoredSettings {
-        let key = match resource {
-            ConfigResource::Topic(topic) => (ConfigResourceType::Topic, topic.name().into()),
-            ConfigResource::Broker(broker) => {
-                let name = broker.map_or(String::new(), |broker| broker.to_string());
-                (ConfigResourceType::Broker, name.as_str().into())
-            }
+        let settings = match resource {
+            ConfigResource::Topic(topic) => self.topic_settings(topic),
+            ConfigResource::Broker(broker) => self.broker_settings(broker),
         };
-        let settings = self.configs.get(&key).into_iter().flatten();
-        settings.map(|(name, value)| (name.to_string(), value.to_string())).collect()
+        settings.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
     /// Returns the cluster-wide dynamic defaults and the dynamic settings of `broker`.
