@@ -72,8 +72,8 @@ fn partition() -> TopicPartition {
     TopicPartition::new("t", 0)
 }
 
-/// Returns a change of the replica on broker `id` that affects only the batches after the first `kept`, and that
-/// commits the batches from the index `committed_from` on.
+/// Returns a test change of the replica on broker `id`. The first `kept` batches stay as they are, and the batches from
+/// index `committed_from` on become committed.
 fn plain_change(id: u16, kept: usize, committed_from: usize) -> Change {
     Change {
         node: NodeId(id),

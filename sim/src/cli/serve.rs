@@ -148,8 +148,8 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
         Event::Ended { snapshot, is_reset, faults } => {
             injected += faults;
             clusters += 1;
-            // Without a command, only the last cluster has a verdict. Tests that reset the cluster often do not read
-            // the server's output, so a full pipe would block it.
+            // Without a user's command, no verdict is printed at a reset. A test suite that resets the cluster often
+            // may never read the server's output, and a full pipe would block the server.
             if is_reset && options.command.is_empty() {
                 return;
             }

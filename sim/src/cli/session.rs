@@ -35,8 +35,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// Reads the session file that the arguments `what` name. Returns `None` if they name something else. `others` has
-    /// the options that do not apply to a session, each with whether it is given.
+    /// Reads the session file that the command-line arguments `what` name. Returns `None` if they name no session file.
+    /// `others` lists the options that are invalid with a session file, and whether the user gave each.
     pub fn open(
         what: &[String],
         cluster: Option<u64>,
@@ -232,7 +232,7 @@ impl Session {
         out.line("\nWhat led to the failure");
         told_lines(&told).iter().for_each(|line| out.line(line));
         out.line("");
-        let limit = "Recorded frames cannot react to a changed cluster, so the session does not show what would have \
+        let limit = "Recorded requests cannot react to a changed cluster, so a replay cannot show what would have \
             prevented the failure.";
         let source = "The rest of this report is about another run with the same failure: a scenario in which \
             built-in clients replace the real ones.";
@@ -288,7 +288,7 @@ pub fn only_for_sessions(option: &str, what: &[String]) -> Problem {
 /// Returns a scenario with the failure, from the first of `journals` that gives one. The error says why there is none.
 fn lifted(journals: &[&Journal], failure: &SessionFailure) -> Result<(Case, Failure), String> {
     let SessionFailure::Cluster(failure, _) = failure else {
-        return Err("The failure depends on the application, which a scenario does not have.".to_owned());
+        return Err("The failure depends on your application, so a scenario cannot reproduce it.".to_owned());
     };
     let mut reason = String::new();
     for journal in journals {

@@ -36,7 +36,7 @@ pub(crate) enum ExternalEvent {
     Closed(ConnectionId),
 }
 
-/// The process of an external node.
+/// The placeholder process of a real client's node. It does nothing, because the client runs outside the simulation.
 #[derive(Clone)]
 struct Inert;
 
@@ -55,7 +55,7 @@ impl World {
         self.nodes.all_clients = Some(NodeId(self.nodes.slots.len() as u16));
         self.kernel.network.rules.all_clients = self.nodes.all_clients;
         self.recorder = Recorder::for_real_clients();
-        // ZooKeeper's links still have the cluster's latency and bandwidth, because no step has run yet.
+        // Copy ZooKeeper's links: no step has run yet, so they still have the default latency and bandwidth.
         self.add_external_node(ALL_CLIENTS, era.clone(), machine, NodeId::ZOOKEEPER);
     }
 

@@ -219,9 +219,9 @@ impl Links {
         }
     }
 
-    /// Adds the links of the new node `node`, as copies of the links of `like`.
+    /// Creates the network links of the new node `node` by copying those of the node `like`.
     pub(crate) fn add_node(&mut self, node: NodeId, like: NodeId) {
-        // The tables are squares, so they grow in large steps.
+        // The link tables have an entry for each pair of nodes and are costly to copy, so they grow in large steps.
         if usize::from(node.0) >= self.nodes {
             let (old, new) = (self.nodes, (self.nodes + 1).next_power_of_two());
             let old_index = |index: usize| match (index / new, index % new) {

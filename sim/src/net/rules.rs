@@ -19,7 +19,7 @@ pub struct MessageRules {
     /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
     /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
     pub(crate) controllers: Vec<NodeId>,
-    /// The node that stands for all real clients in a filter. All later nodes are real clients.
+    /// The node `clients`, which matches every real client in a fault's filter. Nodes with higher ids are real clients.
     pub(crate) all_clients: Option<NodeId>,
 }
 

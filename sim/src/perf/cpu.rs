@@ -31,14 +31,15 @@ impl Cpu {
 
     /// Lets the threads work until `now`.
     pub fn advance(&mut self, now: Time) {
-        // Each job is removed at the time when it finishes, because `Resource` stops the other job until then.
+        // Remove each job at its exact finish time: `Resource` makes no progress on the other job until then.
         while let Some(thread) = self.cores.take_finished(self.deadline().min(now)) {
             self.is_running[thread as usize] = false;
         }
         self.now = now;
     }
 
-    /// Gives an idle thread work. The part below a microsecond is carried over to the thread's next work.
+    /// Starts `nanoseconds` of CPU work on an idle thread. A remainder below one microsecond is added to the thread's
+    /// next work.
     pub fn start(&mut self, thread: Thread, nanoseconds: u64) {
         assert!(!self.is_running(thread), "a client's thread finishes its work before it starts more");
         let used = &mut self.used[thread as usize];

@@ -216,7 +216,7 @@ impl NetworkThread {
         let ClientCosts { produce, fetch, .. } = self.costs;
         match task {
             Task::Write(Effect::Send { request: request @ Request::Produce(body), .. }) => {
-                // A client's cost per byte applies only to the record batches.
+                // The client's CPU cost per byte counts only the bytes of the record batches, not the whole request.
                 let bytes = body.partitions.iter().map(|(_, records)| records.size()).sum();
                 produce.request / 2 + produce.of(Size { bytes, ..request_size(request) })
             }

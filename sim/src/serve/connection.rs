@@ -47,7 +47,7 @@ impl Default for Limits {
     }
 }
 
-/// What the connections to one broker need.
+/// The state that all connections to one broker's port share.
 #[derive(Clone)]
 pub(super) struct Port {
     pub broker: BrokerId,
@@ -57,7 +57,7 @@ pub(super) struct Port {
     pub cluster: Sender<Message>,
 }
 
-/// An unanswered frame's share of [`FRAME_MEMORY`].
+/// The part of the [`FRAME_MEMORY`] budget that a request frame holds until it is answered.
 type Share<'a> = Vec<SemaphorePermit<'a>>;
 
 pub(super) async fn serve(mut stream: TcpStream, port: Port) {
@@ -116,7 +116,9 @@ async fn read_frame<'a>(
     while frame.len() < size {
         if frame.len() == frame.capacity() {
             let more = (7 * frame.len()).min(size - frame.len());
-            let is_full = |_| format!("unanswered frames already take {} MiB", FRAME_MEMORY >> 20);
+            let is_full = |_| {
+                format!("unanswered requests have reached their memory limit of {} MiB", FRAME_MEMORY >> 20)
+            };
             share.push(limits.frame_memory.try_acquire_many(more as u32).map_err(is_full)?);
             frame.reserve_exact(more);
         }

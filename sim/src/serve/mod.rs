@@ -55,7 +55,7 @@ pub(crate) struct Options {
 
 /// What the server tells its caller.
 pub(crate) enum Event<'a> {
-    /// The first cluster is up.
+    /// The cluster is up and accepts clients. Not sent again after a reset.
     Ready {
         bootstrap: &'a str,
         control: &'a str,

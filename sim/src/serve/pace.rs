@@ -10,7 +10,7 @@ const AHEAD: Micros = Micros(200);
 /// of clients only because the server was stopped or slow.
 const BEHIND: Micros = Micros(1_000_000);
 
-/// A moment of the wall clock, and the virtual time that belongs to it.
+/// A wall-clock instant and the virtual time at that instant. From there, virtual time follows the wall clock.
 pub(super) struct Pace {
     real: Instant,
     simulated: Time,
@@ -26,8 +26,8 @@ impl Pace {
         self.simulated + Micros(self.real.elapsed().as_micros() as u64)
     }
 
-    /// Continues from `now` if a `skip` step has taken the cluster ahead, and from `due` if the next event is long
-    /// overdue. In the second case, returns the real time that the cluster does not see.
+    /// Realigns virtual time with the wall clock. If a `skip` step has put the cluster ahead, pacing restarts at `now`.
+    /// If the next event is long overdue, pacing restarts at its time `due`, and the delay is returned.
     pub fn adjust(&mut self, now: Time, due: Time) -> Option<Micros> {
         let target = self.target();
         if now > target + AHEAD {
@@ -62,8 +62,8 @@ impl Date {
         Date(date - now.millis() as i64)
     }
 
-    /// Returns the milliseconds by which the cluster's clocks must jump to reach the date `real`, if they are far
-    /// behind it. They are after the machine has slept, or the server was stopped.
+    /// If the cluster's clocks are far behind the real date `real`, returns the milliseconds by which they must jump
+    /// forward. That happens after the machine has slept or the server process was suspended.
     pub fn catch_up(&mut self, now: Time, real: i64) -> Option<i64> {
         let lag = Some(Date::at(now, real).0 - self.0).filter(|lag| *lag > DATE_LAG)?;
         self.0 += lag;

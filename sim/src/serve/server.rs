@@ -57,7 +57,7 @@ pub(super) struct Server<'a> {
     /// `None` until the cluster is up.
     pace: Option<Pace>,
     date: Option<Date>,
-    /// The message that is handled once virtual time has reached its arrival.
+    /// A message from the I/O thread that waits until virtual time has caught up with its arrival time.
     arrived: Option<Message>,
     connections: BTreeMap<u64, Connection>,
     /// The callers that wait for their lists of steps.
@@ -117,7 +117,7 @@ impl<'a> Server<'a> {
         self.end
     }
 
-    /// Returns what the session does about a message, if anything.
+    /// Handles a message from the I/O thread, and returns the action that the session must take for it, if any.
     fn on_message(&mut self, message: Message) -> Option<Next> {
         let input = match message {
             Message::Opened { connection, broker, responses } => {
@@ -161,7 +161,8 @@ impl<'a> Server<'a> {
         Next::End
     }
 
-    /// Returns what a session does whose end was requested. After random faults, its cluster first recovers.
+    /// Returns the next action after a stop or reset was requested. If `--chaos` has injected faults, the cluster
+    /// recovers before it ends.
     fn next_until_end(&mut self, due: Time) -> Next {
         let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.injected > 0) else { return Next::End };
         match chaos.end(due, &mut self.last_list) {
@@ -179,7 +180,8 @@ impl<'a> Server<'a> {
         }
         self.memory_measured = Instant::now();
         let (used, limit) = (memory_stats::memory_stats()?.physical_mem as u64, self.memory_limit);
-        // Requests other than writes can take memory too, so far above the limit no client is served.
+        // Refusing writes may not be enough, because other requests use memory too. At 25% above the limit, close the
+        // clients' connections.
         if used > limit + limit / 4 && !self.connections.is_empty() {
             self.warn_of(Some(format!("the server uses {} MiB, far above `--memory`", used >> 20)));
             let (connection, _) = self.connections.pop_last()?;

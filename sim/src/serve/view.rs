@@ -19,13 +19,13 @@ const LATEST: Time = Time(600_000_000);
 /// The stack size of the thread that replays, which is that of a main thread.
 const STACK: usize = 8 << 20;
 
-/// The first part of a session.
+/// The first inputs of a session, which `GET /view` replays to build its HTML page.
 pub(super) struct Beginning {
     journal: Journal,
     bytes: usize,
     /// The limit that the session has exceeded, in words.
     exceeded: Option<String>,
-    /// The thread that builds a page holds a second reference.
+    /// Shared with the thread that builds a page, so a reference count above 1 means that a page is being built.
     builder: Arc<()>,
 }
 
@@ -35,14 +35,14 @@ impl Beginning {
         Beginning { journal, bytes: 0, exceeded: None, builder: Arc::new(()) }
     }
 
-    /// Adds what the session does at `now`, unless that exceeds a limit.
+    /// Stores the session's action `next` at time `now` for later replays, unless a size or time limit is exceeded.
     pub fn add(&mut self, now: Time, next: &Next) {
         if self.exceeded.is_some() {
             return;
         }
         let Journal { inputs, end, .. } = &mut self.journal;
         if now > LATEST {
-            // The last input may have begun a `skip`, which a replay would run to its end.
+            // Drop a final list of steps: it may have begun a `skip`, which would take the replay past the time limit.
             inputs.pop_if(|(at, input)| *at == *end && matches!(input, Input::Steps { .. }));
             self.exceeded = Some(format!("{} minutes of virtual time", LATEST.millis() / 60_000));
             return;

@@ -9,7 +9,8 @@ use std::fmt;
 /// A violated property or a loss of records.
 #[derive(Clone, Debug)]
 pub(crate) enum SessionFailure {
-    /// A failure that a scenario can have too. A violation has the partition where it first occurs.
+    /// A failure of the cluster, which a scenario can also produce. For a violated property, the second field is the
+    /// partition of the first violation.
     Cluster(Failure, Option<TopicPartition>),
     /// The user's application has lost the record with this id, according to its reports.
     Application { id: Box<str>, cause: String },

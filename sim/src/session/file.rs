@@ -34,7 +34,7 @@ const LATEST: Time = Time(100 * 365 * 86_400 * 1_000_000);
 /// The start dates that a setup can have, in milliseconds since 1970.
 const START_DATES: std::ops::Range<i64> = 0..1 << 48;
 
-/// What a session has done up to some time. A replay must reach the same values.
+/// The hashes of a session up to some time. A correct replay computes the same hashes at that time.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Hashes {
     /// The hash of the cluster's events.
@@ -49,13 +49,13 @@ pub(super) enum Entry {
     Setup(Box<Setup>),
     Input(Input),
     Checkpoint(Hashes),
-    /// The cluster has ended.
+    /// The cluster was reset or the server has stopped, with these final hashes.
     End(Hashes),
-    /// Recording has stopped at the size limit.
+    /// The file has reached its size limit, and recording has stopped here.
     Limit,
 }
 
-/// The hashes that were recorded at `at`, after the first `inputs` inputs.
+/// The hashes that the recorded session had at virtual time `at`, after its first `inputs` inputs.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Checkpoint {
     pub at: Time,
@@ -121,7 +121,7 @@ impl StoredSetup {
 
     fn into_setup(self) -> Result<Setup, String> {
         if !START_DATES.contains(&self.start_millis) {
-            return Err(format!("has the start date {}", self.start_millis));
+            return Err(format!("has the invalid start date {}", self.start_millis));
         }
         let addresses =
             self.addresses.into_iter().map(|(id, (host, port))| (BrokerId(id), (host.into(), port)));
@@ -216,8 +216,8 @@ impl Entry {
             |body: &mut Bytes| Ok::<_, String>(Hashes { events: number(body)?, responses: number(body)? });
         Ok(match kind {
             b'S' => {
-                let stored: StoredSetup =
-                    serde_json::from_slice(&body).map_err(|error| format!("is not a setup: {error}"))?;
+                let stored: StoredSetup = serde_json::from_slice(&body)
+                    .map_err(|error| format!("is not a valid cluster setup: {error}"))?;
                 Entry::Setup(Box::new(stored.into_setup()?))
             }
             b'F' => Entry::Input(Input::Frame {
@@ -269,8 +269,9 @@ impl SessionFile {
         loop {
             let position = size - bytes.len();
             let damaged = |what: String| {
-                Problem::new(format!("{name} is damaged: the entry at byte {position} {what}"))
-                    .help(format!("a copy of its first {position} bytes replays up to that entry"))
+                Problem::new(format!("{name} is damaged: the entry at byte {position} {what}")).help(format!(
+                    "to replay up to that entry, use a copy of the file's first {position} bytes"
+                ))
             };
             match Entry::decode(&mut bytes).map_err(damaged)? {
                 Some((at, entry)) => file.add(at, entry).map_err(|what| damaged(what.to_owned()))?,

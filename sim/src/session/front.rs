@@ -29,10 +29,10 @@ pub(super) struct Front<'a> {
     simulated: BTreeMap<u64, ConnectionId>,
     connections: BTreeMap<ConnectionId, Connection>,
     heartbeats: Heartbeats,
-    /// The time up to which events are handled before `outside` is asked again.
+    /// The virtual time up to which the simulation runs before [`Outside::next`] is called again.
     horizon: Time,
     lists: VecDeque<(u64, String)>,
-    /// What `outside` was last told about each broker's port.
+    /// Whether each broker accepts connections, as last reported to `outside`.
     listening: BTreeMap<BrokerId, bool>,
 }
 
@@ -42,7 +42,7 @@ struct Connection {
     ends: (NodeId, NodeId),
     /// The unanswered frames, each with the number of requests that it became.
     calls: VecDeque<(Pending, usize)>,
-    /// The responses so far for the first of these frames.
+    /// The responses that have arrived so far for the requests of the oldest frame in `calls`.
     responses: Vec<Response>,
 }
 
@@ -85,7 +85,7 @@ impl<'a> Front<'a> {
             }
             Input::Slipped(time) => {
                 let text = format!(
-                    "The server fell behind real time by {}, which the cluster did not see pass.",
+                    "The server fell behind real time by {}. Virtual time does not catch up.",
                     Span(time)
                 );
                 world.recorder.say(Voice::Says, &text);
@@ -181,7 +181,7 @@ impl<'a> Front<'a> {
 impl Driver for Front<'_> {
     fn step(&mut self, world: &mut World, until: Time) -> Stepped {
         loop {
-            // A fault that a step injects can close connections without a later event.
+            // Look for arrivals first: an injected fault can close connections without causing a simulation event.
             while let Some(event) = world.next_external() {
                 self.on_arrival(world, event);
             }

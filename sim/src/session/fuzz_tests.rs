@@ -75,7 +75,8 @@ struct Results {
     step_lists: u64,
     /// The number of responses of each API, by their first error code.
     responses: BTreeMap<&'static str, BTreeMap<i16, u64>>,
-    /// The seeds of the sessions that have violated each property. Faults and settings can cause that.
+    /// For each violated property, the seeds of the sessions that violated it. Faults and settings can cause
+    /// violations.
     violations: BTreeMap<String, Vec<u64>>,
     /// The first report and the seeds of each location of a panic.
     panics: BTreeMap<String, (String, Vec<u64>)>,
@@ -117,7 +118,7 @@ struct Fuzzer<'a> {
     frames_left: u64,
     /// The broker and the unanswered frames of each open connection.
     connections: BTreeMap<u64, (BrokerId, VecDeque<Frame>)>,
-    /// Whether the last input was a frame, and no time has passed since.
+    /// Whether the fuzzer's last input was a request frame, and no virtual time has passed since.
     has_just_sent: bool,
     is_memory_full: bool,
     results: &'a mut Results,
@@ -131,7 +132,7 @@ impl Fuzzer<'_> {
         let mut history = self.history.lock().unwrap();
         history.frames.push_front(frame.clone());
         history.frames.truncate(3);
-        // A connection takes its `client.id` from its first frame, so new connections are opened now and then.
+        // The server reads `client.id` only from a connection's first frame, so the fuzzer sometimes opens a new one.
         let (reuses, pipelines) = (!self.random.one_in(30), self.random.one_in(30));
         let is_usable = |to: BrokerId, is_idle: bool| reuses && to == broker && (is_idle || pipelines);
         let usable = self.connections.iter().find(|(_, (to, frames))| is_usable(*to, frames.is_empty()));

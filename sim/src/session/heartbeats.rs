@@ -33,7 +33,7 @@ struct Members {
 struct Skip {
     next_round: Time,
     until: Time,
-    /// The nodes for which no heartbeats are sent.
+    /// The real clients whose group members get no heartbeats during the skip, so that their sessions can expire.
     expire: Vec<NodeId>,
 }
 

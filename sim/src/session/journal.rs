@@ -18,19 +18,19 @@ pub(crate) struct Journal {
     pub end: Time,
 }
 
-/// A function that follows a replay.
+/// A callback that is told what happens during a replay, such as each event and each step.
 pub(crate) type Observer<'a> = &'a mut dyn FnMut(&World, Observed<'_>);
 
-/// An [`Outside`] that provides the inputs of a journal, and lets virtual time pass as fast as possible.
+/// An [`Outside`] that replays the recorded inputs of a [`Journal`], without waiting for the wall clock.
 pub(super) struct Player<'a, 'observer> {
     journal: &'a Journal,
     observer: Observer<'observer>,
-    /// The last [`Output::Warning`].
+    /// The text of the last [`Output::Warning`] during the replay.
     warning: Option<String>,
     /// The number of inputs that were provided.
     pub played: usize,
-    /// The connections that the cluster has closed. A journal has later frames for them only if it was shrunk, or if
-    /// another version of Trial has recorded it.
+    /// The connections that the cluster has closed. A [`Journal`] can have later frames for such a connection only if
+    /// `trial shrink` has changed it, or another version of Trial has recorded it.
     closed: BTreeSet<u64>,
 }
 

@@ -82,7 +82,7 @@ pub(crate) enum Input {
 pub(crate) enum Output {
     /// The response to the oldest unanswered frame of a connection, in pieces. It has no pieces for `acks=0`.
     Response { connection: u64, pieces: Vec<Bytes> },
-    /// A connection must be closed, because of a fault, or with the reason why its frame was refused.
+    /// The server must close a connection. `refusal` says why its frame was refused, and is `None` after a fault.
     Close { connection: u64, refusal: Option<String> },
     /// Whether a broker's port accepts connections from now on.
     Listening { broker: BrokerId, accepts: bool },
@@ -105,13 +105,13 @@ pub(crate) enum Observed<'a> {
     Step(&'a Step),
 }
 
-/// What a session does next.
+/// The next action of a session, as [`Outside::next`] chooses it.
 pub(crate) enum Next {
     /// Handle the events up to this time.
     RunTo(Time),
     /// Apply this input at the current time.
     Input(Input),
-    /// Call [`Outside::inspect`].
+    /// Call [`Outside::inspect`] with the current state of the run.
     Inspect,
     End,
 }
@@ -122,13 +122,13 @@ pub(crate) trait Outside {
     /// [`Next::RunTo`], because start-up and `skip` steps let time pass by themselves.
     fn next(&mut self, now: Time, due: Time) -> Next;
     fn output(&mut self, output: Output);
-    /// Looks at the session, which does not change it.
+    /// Reads the current state of the session without changing it. Called in response to [`Next::Inspect`].
     fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>);
-    /// Follows the session, which does not change it.
+    /// Is told what happens in the session, such as each event and each step. It cannot change the session.
     fn observe(&mut self, _: &World, _: Observed<'_>) {}
 }
 
-/// A session as if it ended now.
+/// The scenario of a session, and the result that the session would have if it ended now.
 pub(crate) struct Snapshot {
     pub ready: ValidScenario,
     pub result: RunResult,

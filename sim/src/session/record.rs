@@ -36,7 +36,7 @@ impl ResponseHash {
         }
     }
 
-    /// Returns this hash together with the hash of the cluster's events.
+    /// Combines this hash of the responses and the hash of the cluster's events into [`Hashes`].
     pub fn with_events(&self, events: u64) -> Hashes {
         Hashes { events, responses: self.0.digest() }
     }
@@ -110,7 +110,7 @@ impl Writer {
         let Some(file) = &mut self.file else { return };
         entry.encode(at, &mut self.entry);
         self.size += self.entry.len() as u64;
-        // The last entry of a full file must fit as well.
+        // Leave room for the `Entry::Limit` that ends a full file.
         let is_full = self.size + HEADER as u64 > self.limit;
         if is_full {
             Entry::Limit.encode(at, &mut self.entry);
@@ -135,7 +135,7 @@ impl Writer {
 fn create_private(path: &Path) -> std::io::Result<File> {
     use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
     let file = File::options().write(true).create(true).truncate(false).mode(0o600).open(path)?;
-    // `mode` does not apply to a file that already exists.
+    // `mode(0o600)` applies only to a new file, so set the permissions of an existing file too.
     file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
     file.set_len(0)?;
     Ok(file)
@@ -146,7 +146,7 @@ fn create_private(path: &Path) -> std::io::Result<File> {
     File::create(path)
 }
 
-/// An [`Outside`] that writes the inputs of another one, and checkpoints between them.
+/// Wraps another [`Outside`], and writes its inputs and periodic checkpoints to the session file.
 struct Recorder<'a> {
     writer: &'a mut Writer,
     outside: &'a mut dyn Outside,
@@ -155,7 +155,7 @@ struct Recorder<'a> {
     last_checkpoint: Time,
     /// The time from the last checkpoint to the next.
     interval: Micros,
-    /// Whether the next inspection is for a checkpoint, and not for `outside`.
+    /// Whether the recorder itself has requested the next [`Outside::inspect`] call, to write a checkpoint.
     is_at_checkpoint: bool,
 }
 
@@ -192,7 +192,8 @@ impl Outside for Recorder<'_> {
         if self.writer.is_recording() {
             self.responses.add(&output);
         }
-        // A cut file ends at its last entry. A checkpoint after a list of steps lets the replay finish that list.
+        // The replay of a truncated file stops at the last entry. Write a checkpoint right after a list of steps, so
+        // that such a replay still completes the list.
         let is_list_done = matches!(output, Output::StepsDone { .. });
         self.interval = self.interval.min(if is_list_done { Micros::ZERO } else { BUSY_INTERVAL });
         self.outside.output(output);

@@ -14,14 +14,14 @@ use std::fmt;
 /// The outcome of a replay.
 pub(crate) struct Replayed {
     pub snapshot: Snapshot,
-    /// `None` if the replay has reached all recorded hashes.
+    /// Where the replay first differs from the recording. `None` if all recorded hashes match.
     pub difference: Option<Difference>,
 }
 
 /// Where a replay first differs from its recording: between the last equal checkpoint and the next one.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Difference {
-    /// `events` if the cluster has handled other events, and `responses` if only the response frames differ.
+    /// Which hash differs: `events` if the simulation events differ, or `responses` if only the response frames do.
     what: &'static str,
     from_ms: u64,
     to_ms: u64,
@@ -38,7 +38,7 @@ impl fmt::Display for Difference {
             "the replay's {what} first differ from the recorded ones between {from_ms} and {to_ms} ms"
         )?;
         match to_input - from_input {
-            0 => write!(f, ", when there was no input"),
+            0 => write!(f, ", when no request or step arrived"),
             1 => write!(f, ", around input {to_input}"),
             _ => write!(f, ", during inputs {} to {to_input}", from_input + 1),
         }
@@ -66,7 +66,7 @@ impl Recorded {
     }
 }
 
-/// An [`Outside`] that stops a [`Player`] at each checkpoint, until one differs.
+/// An [`Outside`] that wraps a [`Player`], and compares the hashes at each recorded checkpoint until they differ.
 struct Comparer<'a, 'observer> {
     recorded: &'a Recorded,
     player: Player<'a, 'observer>,

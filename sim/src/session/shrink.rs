@@ -12,12 +12,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The precision with which the earliest end is found.
 const PRECISION: Micros = Micros(10_000);
 
-/// A group of inputs that is removed as a whole.
+/// A group of a session's inputs that `trial shrink` keeps or removes as a whole.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Part {
     /// All connections with this `client.id`.
     Client(Vec<u8>),
-    /// The list of steps with this id.
+    /// The list of scenario steps that has this id.
     Steps(u64),
 }
 
@@ -31,7 +31,7 @@ fn client_id(frame: &[u8]) -> &[u8] {
 }
 
 impl Journal {
-    /// Returns the part that each input belongs to, if any. A connection belongs to the client of its first frame.
+    /// Returns the [`Part`] of each input, if it has one. A connection belongs to the `client.id` in its first frame.
     fn part_of_each_input(&self) -> impl Iterator<Item = Option<Part>> {
         let mut clients: BTreeMap<u64, Part> = BTreeMap::new();
         self.inputs.iter().map(move |(_, input)| match input {
@@ -44,7 +44,7 @@ impl Journal {
         })
     }
 
-    /// Returns the session's clients and lists of steps.
+    /// Returns everything that `trial shrink` can remove from the session: its clients and its lists of steps.
     pub fn parts(&self) -> BTreeSet<Part> {
         self.part_of_each_input().flatten().collect()
     }
@@ -88,7 +88,7 @@ struct Shrinker<'a> {
 }
 
 impl Shrinker<'_> {
-    /// Keeps the candidate that `make` returns if it has the failure, and returns whether it has.
+    /// Replays the smaller session that `make` returns. If it still has the failure, keeps it and returns true.
     fn attempt(&mut self, make: impl FnOnce(&Journal) -> Journal) -> bool {
         if !(self.may_replay)() {
             return false;
@@ -101,7 +101,7 @@ impl Shrinker<'_> {
         fails
     }
 
-    /// Finds the earliest end by bisection.
+    /// Ends the session at the earliest time at which it still has the failure, found by bisection.
     fn end_earlier(&mut self) {
         let mut too_early = Time::ZERO;
         while self.smallest.end > too_early + PRECISION {
@@ -112,7 +112,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Removes parts, first many at once and then single ones. Returns whether any was removed.
+    /// Removes the clients and lists of steps that the failure does not need, first in large groups and then one by
+    /// one. Returns whether any was removed.
     fn remove_parts(&mut self) -> bool {
         let (mut at_once, mut has_removed) = (self.smallest.parts().len(), false);
         while at_once > 0 {

@@ -35,7 +35,7 @@ pub(crate) struct Verdict {
     not_judged: BTreeMap<&'static str, &'static str>,
     records: Records,
     transactions: Transactions,
-    /// `None` until a test has reported what its application did.
+    /// The results for the records that the user's application has reported. `None` before its first `POST /report`.
     application: Option<Application>,
 }
 
@@ -54,15 +54,15 @@ struct ViolationEntry {
 #[derive(Clone, Default, Debug, Serialize)]
 struct Records {
     acknowledged: u64,
-    /// In the leader's log.
+    /// The records that are in the log of their partition's leader.
     kept: u64,
     /// Removed by retention, compaction, DeleteRecords or the deletion of the topic.
     deleted: u64,
     aborted: u64,
     in_open_transactions: u64,
-    /// On a replica of a partition that has no leader.
+    /// The records that are on a replica of a partition that has no leader.
     unavailable: u64,
-    /// In a batch that the checkers did not find in any log when its acknowledgement arrived.
+    /// The records whose batch the checkers found in no log when its acknowledgement arrived.
     untraced: u64,
     lost_count: u64,
     lost: Vec<LostRecord>,

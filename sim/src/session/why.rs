@@ -1,7 +1,8 @@
 //! Selects the events and steps of a replayed session that led to its failure.
 //!
-//! The timeline of a session has no line for each record. The selection therefore adds the events of the affected
-//! partition to those that [`led_to`] finds, and takes the acknowledgement of a lost record from the audit.
+//! [`led_to`] alone finds too little, because the timeline of a session has no line for each record. This module adds
+//! the events of the affected partition, and takes the acknowledgement of a lost record from the final check of all
+//! records (the audit).
 
 use super::Observed;
 use super::failure::SessionFailure;
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 /// The most steps that are listed, and the most events of the affected partition.
 const MOST_LISTED: usize = 10;
 
-/// What a replay shows beyond its result.
+/// The causes of events and the executed steps, which are collected during a replay to explain its failure.
 #[derive(Default)]
 pub(crate) struct History {
     /// The event that caused each event.
@@ -35,7 +36,7 @@ struct Focus {
     partition: Option<TopicPartition>,
     /// When a violation was detected, or a lost record was acknowledged.
     at: Time,
-    /// How many of the listed steps or events can be later than `at`.
+    /// The number of steps or events after `at` that the explanation may list.
     later: usize,
 }
 
@@ -92,13 +93,13 @@ impl Focus {
     }
 }
 
-/// Returns a line that is not in the session's timeline.
+/// Creates a line of the explanation that has no matching entry in the session's timeline.
 fn remark(at: Time, who: &str, text: String) -> Told {
     Told { at, event: None, who: who.to_owned(), text, decided: None, part: Part::Claim, entry: usize::MAX }
 }
 
-/// Finds the first acknowledged batch that is lost in the way that `failure` names. Returns its focus, and a line each
-/// for its acknowledgement and its loss.
+/// Finds the first acknowledged batch whose loss is the `failure` to explain. Returns where and when it was
+/// acknowledged, and two lines of the explanation: one for the acknowledgement and one for the loss.
 fn first_loss(result: &RunResult, failure: &Failure) -> Option<(Focus, [Told; 2])> {
     let (batch, _) = result.audit.lost().find(|(_, allowed_by)| *allowed_by == Some(failure.name()))?;
     let (Outcome::Acked(at, Some(offset)), Fate::Lost { how, .. }) = (batch.told.outcome(), &batch.fate)

@@ -161,7 +161,7 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         !core.join("scenarios").exists() && trial.join("scenarios/truncation/high-watermark.json").is_file()
     );
     let patch = format!("\n[patch.crates-io]\ntrial-kafka = {{ path = {:?} }}\n", core.display().to_string());
-    // No example uses the command line, which would add a third to the compile time.
+    // Disable the default features: no example needs Trial's command line, which adds a third to the compile time.
     let from = format!("path = {:?}, default-features = false", trial.display().to_string());
     for commit in RELEASES {
         cargo(example(Some(commit), &from, &patch).path(), &["test", "--quiet"]);

@@ -69,7 +69,8 @@ impl Server {
     /// Sends one record to `orders-0` with Produce v3 and `acks=1`, and asserts that it is acknowledged.
     fn produce(&self, value: &[u8]) {
         let record = [&[0, 0, 0, 1][..], &varint(value.len()), value, &[0]].concat();
-        // Attributes and the last offset delta, no timestamps and no producer, and the number of records.
+        // The batch's fields under the CRC: attributes and last offset delta (0), timestamps and producer fields (-1),
+        // the record count (1), and the record.
         let checked = [&[0; 6][..], &[0xff; 30], &[0, 0, 0, 1], &varint(record.len()), &record].concat();
         let batch = [&[0xff, 0xff, 0xff, 0xff, 2][..], &crc32c(&checked).to_be_bytes(), &checked].concat();
         let records = sized(&[&[0; 8][..], &sized(&batch)].concat());
@@ -78,7 +79,8 @@ impl Server {
         assert_eq!(self.request("writer", (0, 3), &body)[20..22], [0, 0], "the error code");
     }
 
-    /// Makes the cluster lose an acknowledged record. The client `bystander` and two lists of steps have no part in it.
+    /// Makes the cluster lose an acknowledged record. Also adds a client (`bystander`) and two lists of steps that are
+    /// unrelated to the loss.
     fn lose_a_record(&self) {
         self.request("bystander", (18, 0), &[]);
         self.call("POST /steps", r#"[{"run_until": {"leader": {"of": "orders-0", "is": "broker-1"}}}]"#);
@@ -210,7 +212,7 @@ fn a_session_replays_to_its_hashes_after_a_reset_and_a_kill() {
     assert!(trial(directory, "replay s.session --cluster 3", 2).1.contains("has only 2 clusters"));
     assert!(trial(directory, "shrink s.session --cluster 2", 2).1.contains("this session does not fail"));
 
-    // A changed hash of the responses is a difference at that checkpoint.
+    // If the response hash of a checkpoint is changed in the file, the replay must report a difference there.
     let mut file = std::fs::read(&path).unwrap();
     let checkpoint = entries(&file).into_iter().filter(|at| file[*at] == b'H').nth(1).unwrap();
     file[checkpoint + HEADER + 8] ^= 1;
@@ -275,7 +277,7 @@ fn only_a_session_file_is_overwritten() {
     assert_eq!(objects(&trial(directory, "replay s.session --format json", 0).0).len(), 1);
 }
 
-/// The hashes are not compared, because a correction of the model may change them.
+/// This test does not compare the recorded hashes, because a correction of the Kafka model may change them.
 #[test]
 fn a_stored_session_of_format_1_opens_whole() {
     let directory = tempfile::tempdir().unwrap();

@@ -38,8 +38,8 @@ pub(super) struct Application {
     pub record_id: Option<RecordId>,
     /// The ids in each acknowledged batch of the ledger.
     ids: Arc<BTreeMap<SendId, Ids>>,
-    /// The ids in the acknowledged batches that were deleted on purpose, oldest first. A batch has the place of its
-    /// first record if a consumer had to process it.
+    /// The record ids of each acknowledged batch that was deleted on purpose, oldest first. If consumers had to process
+    /// the batch, its entry also has the partition and offset of its first record.
     deleted: Arc<VecDeque<(Option<Place>, Ids)>>,
     deleted_bytes: usize,
     /// Whether the ids of some deleted records have been forgotten.
@@ -109,7 +109,8 @@ impl Application {
         }
     }
 
-    /// Handles the removal of a deleted batch from the ledger. `place` is `None` if no consumer had to process it.
+    /// Keeps the record ids of a batch that was deleted on purpose and is being removed from the ledger. `place` is the
+    /// partition and offset of the batch, or `None` if no consumer had to process it.
     pub fn on_deleted(&mut self, send: SendId, place: Option<Place>) {
         let ids = Arc::make_mut(&mut self.ids).remove(&send);
         self.keep_deleted(place, ids);
@@ -142,7 +143,7 @@ impl Application {
 struct Whereabouts {
     /// The records that consumers have to process, or had to before retention deleted them.
     readable: BTreeMap<Topic, BTreeMap<Box<str>, Vec<Place>>>,
-    /// The other records that are not lost: not committed yet, unavailable, or deleted on purpose.
+    /// The records that are in neither `readable` nor `gone`: not committed yet, unavailable, or deleted on purpose.
     elsewhere: BTreeSet<Box<str>>,
     /// The records that Kafka has lost or aborted, with the cause.
     gone: BTreeMap<Box<str>, (Place, String)>,
@@ -327,9 +328,10 @@ impl Checks {
         records
     }
 
-    /// Adds the records that were not reported as processed to the account, as lost or as pending.
+    /// Adds each record that the application has not reported as processed to `account`, as lost or as pending.
     ///
-    /// A report names no group. So a record is lost only if every group with an offset for its partition has passed it.
+    /// The application's reports name no consumer group. A record therefore counts as lost only if every group with an
+    /// offset for its partition has committed past it.
     fn add_unprocessed(
         &self,
         records: &Whereabouts,
@@ -346,7 +348,8 @@ impl Checks {
                 topics_of.entry(&**group).or_default().insert(partition.topic);
             }
         }
-        // The application consumes the topics that have a processed record, and the other topics of their groups.
+        // The application's input topics are assumed to be those with a record that it has processed, and all other
+        // topics of the groups that consume them.
         let with_processed =
             records.readable.iter().filter(|(_, ids)| ids.keys().any(|id| processed.contains_key(id)));
         let inputs: BTreeSet<Topic> = with_processed.map(|(topic, _)| *topic).collect();

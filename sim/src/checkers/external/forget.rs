@@ -51,11 +51,11 @@ impl Checks {
         ledger.transactions.forget_external(gone.iter().map(|send| send.id));
         external.writes.forget_below(start);
         external.reads.forget_below(start);
-        // The audit of simulated producers needs every deleted batch and every read.
+        // The final check of simulated producers' records needs the history of all deleted batches and all reads.
         if ledger.count() > 0 {
             return;
         }
-        // The audit looks for a retried copy of a lost batch among the deleted batches, by its CRC.
+        // Keep the CRCs of lost batches: the final check uses them to find a retried copy among deleted batches.
         let below = |send: &Send| send.batch.filter(|batch| batch.last_offset < start(send.partition));
         let lost: BTreeSet<u32> =
             ledger.external_sends().iter().filter_map(below).map(|batch| batch.crc).collect();

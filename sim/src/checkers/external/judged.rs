@@ -53,11 +53,11 @@ impl Checks {
             return Some("checking is switched off");
         }
         if INSIDE_CLIENTS.contains(&info.name) {
-            return Some("requests and responses do not show what happens inside a client");
+            return Some("the check needs a client's internal state, which real clients do not show");
         }
         if !self.force[info.number] && info.name != "exactly-once-append" {
             return Some(match info.kind {
-                PropertyKind::Liveness => "the scenario file does not name it in also_check",
+                PropertyKind::Liveness => "the scenario file does not list this property in also_check",
                 _ => "this release of Kafka does not guarantee it",
             });
         }
@@ -66,7 +66,8 @@ impl Checks {
         (!has_seen).then_some(otherwise)
     }
 
-    /// For a property about clients, returns whether its checker has examined anything, and the reason to give if not.
+    /// Returns whether the checker of a property about clients had anything to examine, and the reason to print if it
+    /// had not. Returns `None` for other properties.
     fn client_evidence(&self, property: &str, audit: &Audit) -> Option<(bool, &'static str)> {
         let counts = &self.external.counts;
         Some(match property {
@@ -99,7 +100,7 @@ impl Checks {
                 None => (false, "no test has reported the processed records (--record-id and POST /report)"),
             },
             "stable-offset-arrives" if self.ledger.transactions.has_external() => {
-                (false, "a real client may keep its transaction open")
+                (false, "Trial cannot tell whether a real client will end its open transaction")
             }
             "stable-offset-arrives" | "stable-offset-monotone" => {
                 (self.ledger.transactions.are_possible(), "no client has used a transaction")

@@ -32,7 +32,7 @@ use std::sync::Arc;
 /// What the checkers remember about external clients.
 #[derive(Clone, Default, Debug)]
 pub(super) struct External {
-    /// The requests whose response the checkers wait for.
+    /// The unanswered requests whose responses will be checked.
     calls: BTreeMap<(ConnectionId, CallId), Call>,
     /// The number of requests so far.
     requests: u64,
@@ -44,7 +44,7 @@ pub(super) struct External {
     reads: reads::Reads,
     application: application::Application,
     counts: Counts,
-    /// The number of requests at which the checkers next forget deleted records.
+    /// The checkers next discard their data about deleted records when `requests` reaches this value.
     forget_at: u64,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct Counts {
     acknowledged_by_all: u64,
     /// The acknowledged batches that are in the log with the bytes that the client sent.
     recognized: u64,
-    /// The batches among `recognized` that have a sequence number.
+    /// The number of batches counted in `recognized` that come from an idempotent producer.
     idempotent: u64,
     /// The acknowledged batches whose offset was compared with that of another batch of the same producer.
     ordered: u64,
@@ -79,10 +79,10 @@ pub(crate) struct Counts {
     takeovers: u64,
 }
 
-/// Where and when the checkers observe a request or a response of an external client.
+/// The client, connection and event at which the checkers observe a request or response of an external client.
 #[derive(Copy, Clone)]
 pub(crate) struct Exchange<'a> {
-    /// The client.
+    /// The node of the external client.
     pub node: NodeId,
     pub connection: ConnectionId,
     pub call: CallId,
@@ -94,7 +94,7 @@ pub(crate) struct Exchange<'a> {
 #[derive(Clone, Debug)]
 struct Call {
     broker: BrokerId,
-    /// The number of requests up to and including this one.
+    /// The position of this request among all requests of external clients, counted from 1.
     number: u64,
     asks: Asks,
 }
@@ -105,7 +105,7 @@ enum Asks {
     Produce(writes::Produce),
     Fetch(IsolationLevel),
     EndOffsets(IsolationLevel, Vec<reads::EndOffsetQuery>),
-    /// A new producer asks for this `transactional.id`.
+    /// An InitProducerId request for this `transactional.id`.
     TransactionalId(Arc<str>),
     TransactionOffsets(TransactionKey, Arc<str>),
     TransactionEnd(ProducerIdAndEpoch, TransactionKey),
@@ -267,7 +267,7 @@ struct Answer<'a> {
     exchange: Exchange<'a>,
     /// The broker that responded.
     broker: BrokerId,
-    /// The number of requests up to and including the request that this response answers.
+    /// The position of the answered request among all requests of external clients, counted from 1.
     number: u64,
     findings: Vec<Finding>,
 }

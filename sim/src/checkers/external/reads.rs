@@ -116,7 +116,7 @@ impl Checks {
         }
     }
 
-    /// Returns whether a response certainly comes from the topic that now has the partition's name.
+    /// Returns whether a response is certainly about the current topic, and not about a deleted topic of the same name.
     fn is_of_current_topic(
         &self,
         answer: &Answer<'_>,
@@ -188,7 +188,7 @@ impl Checks {
     pub(super) fn committed_offset(&self, group: &str, partition: TopicPartition) -> Option<Offset> {
         let seen = self.groups.get(group)?;
         let stored = seen.stored.get(&partition).map(|stored| stored.offset);
-        // The last offset of a deleted or expired group still says what the group has consumed.
+        // If the group was deleted or has expired, its last committed offset still shows how far it has consumed.
         let last = seen.committed.get(&partition).filter(|_| self.history.deleted.get(partition).is_none());
         stored.or(last.map(|(offset, _)| *offset))
     }

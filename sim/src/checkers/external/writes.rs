@@ -24,7 +24,7 @@ use std::sync::Arc;
 pub(super) struct Writes {
     /// The latest acknowledged batch of each writer in each partition, with its base sequence.
     latest: BTreeMap<(Writer, TopicPartition), (i32, BatchInfo)>,
-    /// The producer that has most recently acquired each `transactional.id`, and its client.
+    /// For each `transactional.id`, the producer that has acquired it most recently, and that producer's client node.
     owners: BTreeMap<Arc<str>, (ProducerIdAndEpoch, NodeId)>,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Produce {
 #[derive(Clone, Debug)]
 struct Part {
     partition: TopicPartition,
-    /// The header of the first batch. Only message formats before v2 have several.
+    /// The header of the first batch in `set`. Only in message formats before v2 can `set` have several batches.
     header: BatchHeader,
     set: RecordSet,
     transaction: Option<TransactionKey>,

@@ -20,7 +20,7 @@ pub(in crate::checkers) const FIRST_EXTERNAL: SendId = SendId(1 << 62);
 /// How long the attempts to write a batch are remembered after the last one has failed.
 const RETRY_WINDOW: Micros = Micros::from_millis(600_000);
 
-/// The number of remembered batches above which those that have failed, and old unanswered ones, are forgotten at once.
+/// The limit on remembered write attempts. Above it, only recent attempts that still await a response are kept.
 const MOST_ATTEMPTS: usize = 1 << 16;
 
 /// The batches of external clients.

@@ -315,7 +315,7 @@ fn a_truncated_batch_is_lost_and_only_acks_1_allows_that() {
         wire.write(&batch("a"));
         let call = wire.send(&batch("b c"), acks);
         wire.append(&batch("b c"), false);
-        // The acknowledgement arrives after another batch has taken the offset.
+        // The batch `b c` is truncated, and `d` takes its offset. Only then is `b c` acknowledged.
         wire.truncate();
         wire.write(&batch("d"));
         wire.ack(call, 1);

@@ -208,7 +208,7 @@ pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
     Err((path.clone(), Problem::new("the slowdown factor must be between 1 (normal speed) and 1000000")))
 }
 
-/// Checks one end of a link or of a message: any node, or real clients of `trial serve`.
+/// Validates the node that a network fault names as sender or receiver. Real clients of `trial serve` are allowed.
 pub(in crate::scenario) fn link_end(names: &Names, end: &Role, path: &Path) -> Result<(), Found> {
     match end {
         Role::Node(name) if is_external_name(name) => Ok(()),

@@ -13,7 +13,7 @@ use crate::world::control_plane::ControlPlane;
 use kafka::era::Era;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The text before a list of steps that makes it a scenario file. Only `}` follows the list.
+/// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
 const BEFORE: &str =
     r#"{"format": 2, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
 

@@ -130,7 +130,8 @@ pub(crate) fn validate_served(
 ) -> Result<ValidScenario, Problem> {
     let mut ready = validate_for(parsed, asked, &[], given, true)?;
     ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
-    // In `trial run`, `--set` excuses a step without effect. Here the settings are part of the user's cluster.
+    // With `is_changed`, a step that has no effect is not an error, because `--set` may be the cause. In `trial serve`,
+    // `--set` only configures the user's cluster, so such a step remains an error.
     Ok(ValidScenario { is_changed: false, ..ready })
 }
 

@@ -23,30 +23,30 @@ use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// The first key in the JSON path of a step that the driver has brought. The id of its list, the beginning of the
-/// list's text, and its index follow.
+/// The first segment of the JSON path of a step that the [`Driver`] has supplied. The next segments are the id of the
+/// step's list, the start of that list's text, and the step's index.
 const POSTED: &str = "posted";
 
 /// The most characters of a list of steps that a message quotes.
 const QUOTED: usize = 160;
 
-/// The time between the last step of a list and its completion. Real clients have seen the step's direct effects by
-/// then.
+/// The wait after the last step of a list, before the list is reported as complete. It gives real clients time to see
+/// the step's direct effects.
 const SETTLE: Micros = Micros(1000);
 
 /// Handles the events of a live run, and connects it to the world outside.
 pub(crate) trait Driver {
     /// Handles the next event at or before `until`.
     fn step(&mut self, world: &mut World, until: Time) -> Stepped;
-    /// Follows [`Stepped::Inspect`].
+    /// Lets the driver read the state of the run. Called after [`Driver::step`] has returned [`Stepped::Inspect`].
     fn inspect(&mut self, run: &Inspection<'_, '_>);
     /// Returns whether [`Driver::take_list`] has a list.
     fn has_list(&self) -> bool;
-    /// Returns the id and the JSON text of the next list of steps.
+    /// Removes the next list of steps to execute from the driver's queue, and returns its id and JSON text.
     fn take_list(&mut self) -> Option<(u64, String)>;
-    /// Called before a step of a list is executed, unless the step only waits.
+    /// Tells the driver that `step` is about to be executed. Not called for steps that only wait.
     fn on_step(&mut self, world: &World, step: &Step);
-    /// Receives the outcome of a list, with warnings if it succeeded.
+    /// Tells the driver that the list of steps `id` has ended. A successful outcome contains the list's warnings.
     fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>);
     /// Lets virtual time pass at once until `until`. The group members of the nodes `expire` send no heartbeats
     /// meanwhile.
@@ -59,9 +59,9 @@ pub(crate) enum Stepped {
     Event,
     /// Virtual time has reached `until`.
     Reached,
-    /// The driver wants to look at the run.
+    /// The driver asks for a call of [`Driver::inspect`], to read the state of the run.
     Inspect,
-    /// The run ends.
+    /// The driver asks to end the run.
     End,
 }
 
@@ -77,7 +77,7 @@ pub(crate) enum ListError {
 /// The part of a [`Runner`] that only a live run has.
 pub(super) struct Live<'a> {
     driver: &'a mut dyn Driver,
-    /// The names that the scenario and all later steps have defined.
+    /// The names that steps can refer to: those defined by the scenario file or by a step that was sent later.
     pub names: Names,
     /// The steps that failed while no caller was waiting for them: those of the scenario file, and those in `when`.
     failures: Vec<Unmet>,
@@ -87,7 +87,7 @@ pub(super) struct Live<'a> {
     has_ended: bool,
 }
 
-/// A live run between two events.
+/// Read-only access to a run of `trial serve`, between two simulation events.
 pub(crate) struct Inspection<'a, 'run> {
     runner: &'a Runner<'run>,
     failures: &'a [Unmet],
@@ -96,7 +96,7 @@ pub(crate) struct Inspection<'a, 'run> {
 
 /// A list of steps that is being executed.
 struct List {
-    /// The driver's id of the list, or `None` for the scenario's own steps.
+    /// The id that the [`Driver`] gave this list, or `None` for the steps of the scenario file.
     id: Option<u64>,
     path: Path,
     steps: Vec<Step>,
@@ -131,7 +131,8 @@ pub(crate) fn run_live(
             Ok(()) => Ok(runner),
         }
     };
-    // Start-up nearly always takes the same virtual time. If it does not, repeat it with the clocks set for its time.
+    // The clocks are set in advance for the usual duration of start-up. If start-up takes a different time, start the
+    // cluster again with the clocks set for that duration.
     let usual = Time(5_000_000);
     let mut runner = boot(usual)?;
     if runner.world.now() != usual {
@@ -167,7 +168,8 @@ impl Inspection<'_, '_> {
     }
 }
 
-/// Returns the position of a step that the driver has brought, in words, or `None` for a step of the scenario file.
+/// Describes which step of which list `path` refers to, for error messages. Returns `None` for a step of the scenario
+/// file.
 pub(super) fn place_of_posted(path: &Path) -> Option<String> {
     match path.segments() {
         [Segment::Key(key), Segment::Index(_), Segment::Key(list), Segment::Index(step), ..]
@@ -329,7 +331,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Returns whether a list waits in a `run_until` step whose condition holds.
+    /// Returns whether `list` is waiting in a `run_until` step whose condition is now true.
     fn is_condition_met(&self, list: &List) -> bool {
         match (list.wait, list.steps.get(list.index).map(Step::bare)) {
             (Some((began, _)), Some(Step::RunUntil(until))) => {

@@ -127,8 +127,8 @@ impl<'a> Look<'a> {
                          brokers is the controller",
                     ),
                     false if crate::world::nodes::is_external_name(name) => problem.help(format!(
-                        "real clients exist only in `trial serve`, which tells {MOST_CLIENT_IDS} client \
-                         ids apart"
+                        "real clients exist only in `trial serve`, and only the first {MOST_CLIENT_IDS} client \
+                         ids can be named"
                     )),
                     false => problem,
                 }

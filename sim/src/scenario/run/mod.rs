@@ -147,7 +147,7 @@ pub(in crate::scenario) struct Runner<'a> {
     /// Selects when the run saves snapshots of its state, from which it can be resumed later.
     keep: Keep,
     forks: Vec<Fork>,
-    /// The source of events and of further steps, in `trial serve`.
+    /// In `trial serve`, the state of the live run, whose driver handles the events and supplies further steps.
     live: Option<live::Live<'a>>,
 }
 

@@ -265,7 +265,7 @@ impl Verb<Link> for verb::Heal {
 }
 
 impl Between {
-    /// Returns the pairs of nodes that the step's two nodes mean. One of them can stand for all real clients.
+    /// Expands the two nodes that a step names into pairs of nodes. The node `clients` expands to every real client.
     fn pairs(
         run: &Runner<'_>,
         (one, other): (NodeId, NodeId),

@@ -90,7 +90,7 @@ impl Verb<Skip> for verb::Skip {
     fn check(skip: &Skip, _: &Names, path: &Path) -> Result<(), Found> {
         if skip.span.0 == Micros::ZERO || skip.span.0 > LONGEST {
             let problem = Problem::new(format!("`skip` takes a duration above 0, up to {}", Span(LONGEST)));
-            return Err((path.clone(), problem.help("to make records older by more than that, use `age`")));
+            return Err((path.clone(), problem.help("to age records by a longer time, use the `age` step")));
         }
         let is_real_client = |role: &&Role| matches!(role, Role::Node(name) if is_external_name(name));
         let Some(other) = skip.expire.0.iter().find(|role| !is_real_client(role)) else { return Ok(()) };

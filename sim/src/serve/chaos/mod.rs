@@ -13,7 +13,7 @@ use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Time;
 use serde_json::{Value, json};
 
-/// The cluster gets this many periods of [`PERIOD`] to recover.
+/// After the last fault, the cluster has at most this many waits of [`PERIOD`] to recover.
 const MOST_PERIODS: u32 = 24;
 const PERIOD: &str = "5s";
 
@@ -22,15 +22,15 @@ pub(super) struct Chaos<'a> {
     faults: &'a Faults,
     /// The number of faults that have begun.
     pub injected: u32,
-    /// When the next fault begins. `None` during a fault, and until [`Chaos::next_fault`] is called after it.
+    /// When the next fault begins. `None` from the start of a fault until [`Chaos::next_fault`] schedules the next one.
     due: Option<Time>,
-    /// The id of the list of the current fault.
+    /// The id of the list of steps that executes the current fault.
     fault: Option<u64>,
-    /// The id of the list that lets the current fault end or the cluster recover.
+    /// The id of the list of steps that waits for the current fault to end, or for the cluster to recover.
     recovery: Option<u64>,
-    /// The number of periods that the cluster has had to recover.
+    /// How many waits of [`PERIOD`] the cluster has had for its recovery so far.
     periods: u32,
-    /// What [`Chaos::inspect`] has found since the last list.
+    /// Whether the cluster had recovered at the last [`Chaos::inspect`]. `None` if it must be inspected again.
     found: Option<Found>,
 }
 
@@ -42,7 +42,7 @@ enum Found {
 
 /// The state of a session that is about to end.
 pub(super) enum Ending {
-    /// The session must do this first.
+    /// The session cannot end yet, and must first perform this action.
     Continue(Next),
     Recovered,
     /// The cluster has not recovered in time. This is the warning for the user.
@@ -72,12 +72,12 @@ impl<'a> Chaos<'a> {
         Some(input)
     }
 
-    /// Returns whether a list of steps is one of the faults or of the recovery.
+    /// Returns whether `--chaos` created the list of steps `id`, for a fault or for the recovery.
     pub fn owns(&self, id: u64) -> bool {
         [self.fault, self.recovery].contains(&Some(id))
     }
 
-    /// Receives the outcome of one of its lists. Returns a warning if the list has failed.
+    /// Handles the end of a list of steps that `--chaos` created. Returns a warning if the list has failed.
     pub fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>) -> Option<String> {
         self.recovery.take_if(|own| *own == id);
         let was_fault = self.fault.take_if(|own| *own == id).is_some();
@@ -89,7 +89,8 @@ impl<'a> Chaos<'a> {
         Some(format!("{what} of `--chaos` was not completed: {reason}"))
     }
 
-    /// Returns what a session must do before it ends. The next event is at `due`.
+    /// Returns the next action that lets the cluster recover before the session ends, or the result of the recovery.
+    /// `due` is the time of the next simulation event.
     pub fn end(&mut self, due: Time, last_list: &mut u64) -> Ending {
         if self.recovery.is_some() {
             return Ending::Continue(Next::RunTo(due));
@@ -124,7 +125,7 @@ impl<'a> Chaos<'a> {
         Ending::Continue(Next::Input(input))
     }
 
-    /// Finds out whether the cluster has recovered. Follows the [`Next::Inspect`] that [`Chaos::end`] returns.
+    /// Checks whether the cluster has recovered. Call this after [`Chaos::end`] has returned [`Next::Inspect`].
     pub fn inspect(&mut self, world: &World) {
         let (nodes, look) = (&world.nodes, Look(world));
         let start = |name: &str| match nodes.find(name).map(|node| nodes.slot(node).status) {
@@ -149,7 +150,8 @@ impl<'a> Chaos<'a> {
     }
 }
 
-/// Returns the next list of the session. Its faults need not have an effect, because they ignore what clients do.
+/// Returns `steps` as an input with the next list id. Each fault is allowed to have no effect, because faults are
+/// chosen without regard to what clients do.
 fn list(mut steps: Vec<Value>, last_list: &mut u64) -> Input {
     let is_fault = |step: &&mut Value| ["run_for", "skip", "say"].iter().all(|verb| step.get(verb).is_none());
     steps.iter_mut().filter(is_fault).for_each(|step| step["allow_no_effect"] = true.into());

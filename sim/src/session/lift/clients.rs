@@ -16,8 +16,8 @@ use std::sync::Arc;
 /// The longest pause within a [`Burst`].
 const LONGEST_PAUSE: Micros = Micros(1_000_000);
 
-/// The most sends of one [`Burst`], the most records of one send, and the largest value. They keep the scenario quick
-/// to run. A faster producer is replaced by one with these rates.
+/// Limits that keep the generated scenario fast: the sends per [`Burst`], the records per send, and the size of a
+/// value. The built-in producer stays within them even if the real producer exceeded them.
 const MOST_SENDS: u64 = 200;
 const MOST_RECORDS: u64 = 20;
 const LARGEST_VALUE: u64 = 1000;
@@ -28,13 +28,13 @@ const MOST_NAMED_SENDS: u64 = 50;
 /// Returns whether a partition exists and is not internal.
 type IsUsable<'a> = &'a mut dyn FnMut(TopicPartition) -> bool;
 
-/// What distinguishes the built-in clients of one `client.id`.
+/// The role of a built-in client. Real clients with one `client.id` are replaced by one built-in client for each role.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Identity {
     Producer(Acks),
-    /// A producer with this `transactional.id`.
+    /// A transactional producer with this `transactional.id`.
     Transactional(Arc<str>),
-    /// A member of this group.
+    /// A consumer in the group with this id.
     Member(Arc<str>),
     /// A consumer that assigns partitions to itself.
     Reader,
@@ -50,7 +50,7 @@ struct Client {
     /// The partitions that a reader fetches.
     partitions: BTreeSet<TopicPartition>,
     is_in_transaction: bool,
-    /// Whether the producer's last transactional call must end before its next one.
+    /// Whether the scenario must still wait for the result of the producer's last transactional call.
     is_calling: bool,
 }
 
@@ -67,7 +67,7 @@ struct Burst {
 /// Something that a built-in client does.
 enum Action {
     Step(Value),
-    /// The producer with this index sends to a partition.
+    /// The producer at this index of `Clients::all` sends a burst of batches to a partition.
     Sends(usize, TopicPartition, Burst),
 }
 
@@ -84,7 +84,7 @@ pub(super) struct Clients {
     /// The partition, CRC and timestamp of each batch. A batch that is sent again is a retry.
     sent: BTreeSet<(TopicPartition, u32, i64)>,
     bursts: BTreeMap<(usize, TopicPartition), Burst>,
-    /// The actions of one time are in order.
+    /// What the built-in clients do, and when. Actions with the same time are in the order of their execution.
     actions: Vec<(Time, Action)>,
 }
 
@@ -241,7 +241,7 @@ impl Clients {
                         Acks::All => "all",
                     };
                     let mut settings = json!({ "acks": acks, "linger.ms": 0 });
-                    // The setting does not exist in releases without message format v2.
+                    // `enable.idempotence` does not exist in Kafka releases without message format v2.
                     if header.magic >= 2 {
                         settings["enable.idempotence"] = json!(header.producer_id >= 0 && acks == "all");
                     }
@@ -257,7 +257,7 @@ impl Clients {
         }
     }
 
-    /// Turns the batches so far into steps. No step of a producer then covers batches before and after this moment.
+    /// Ends every open [`Burst`], so that no generated send step has batches from both before and after this moment.
     pub fn end_bursts(&mut self) {
         self.end_bursts_if(|_, _| true);
     }
@@ -330,8 +330,9 @@ impl Clients {
 }
 
 impl Burst {
-    /// Returns the step with which the producer `by` sends for the same time. If `named` is the number of records that
-    /// have a name so far, each send has one named record. Otherwise the sends have the real rate and size.
+    /// Returns a step in which the built-in producer `by` sends for the duration of this burst. With `named`, which
+    /// counts the named records so far, each send has one named record. Without it, the sends have the real producer's
+    /// rate and size.
     fn step(&self, by: &str, to: TopicPartition, named: Option<&mut u64>) -> Value {
         let (to, millis) = (to.to_string(), self.last.since(self.first).0 / 1000);
         let most = if named.is_some() { MOST_NAMED_SENDS } else { MOST_SENDS };

@@ -25,7 +25,7 @@ use kafka::time::{Micros, Time};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One way to write the scenario.
+/// The options for one attempt to turn a session into a scenario.
 #[derive(Copy, Clone)]
 struct Variant {
     /// Whether records have names. A scenario's verdict can list only such records as lost. Records without names have
@@ -36,7 +36,7 @@ struct Variant {
     extra_wait: Micros,
 }
 
-/// The variants that are tried, in this order.
+/// The options with which Trial tries to reproduce the failure in a scenario, in the order of the attempts.
 const VARIANTS: [Variant; 3] = [
     Variant { has_names: true, extra_wait: Micros::ZERO },
     Variant { has_names: true, extra_wait: Micros(300_000) },
@@ -46,18 +46,18 @@ const VARIANTS: [Variant; 3] = [
 /// The number of seeds that are tried, starting at the session's seed.
 const SEEDS: u64 = 4;
 
-/// How long the scenario runs beyond the end of the session.
+/// How much longer the generated scenario runs than the recorded session did.
 const LAST_WAIT: Micros = Micros(1_000_000);
 
 /// Why a session's failure has no scenario.
 pub(crate) enum NotLifted {
     /// The scenario runs, and does not have the failure.
     Passes,
-    /// The session has a step or a setting that a scenario with built-in clients cannot have.
+    /// The session uses a step or a setting that is invalid in a scenario with built-in clients.
     Invalid(Problem),
 }
 
-/// Returns a scenario with built-in clients that has the `failure` of a session.
+/// Converts a recorded session into a scenario in which built-in clients reproduce `failure`.
 ///
 /// # Errors
 /// If no such scenario was found.
@@ -163,10 +163,10 @@ impl Lifter {
         scenario
     }
 
-    /// Returns a step that names real clients once for each built-in client that replaces them.
+    /// If `step` names real clients, returns one copy of it for each built-in client that replaces them.
     fn with_built_in_names(&self, step: &Value) -> Vec<Value> {
         let mut step = step.clone();
-        // A second copy would repeat the steps in `when`, or the name of a rule for messages.
+        // Make only one copy of a `when` step or of a fault named with `as`. More would repeat its steps or its name.
         let has_name =
             step.as_object().into_iter().flatten().any(|(_, argument)| argument.get("as").is_some());
         let most = if has_name || step.get("when").is_some() { 1 } else { usize::MAX };
@@ -182,8 +182,8 @@ impl Lifter {
     }
 }
 
-/// Returns the first name of real clients in a step. The arguments of steps without nodes are not searched, because a
-/// topic or a group can be named `clients`.
+/// Returns the first node name in a step that means real clients: `clients` or `client:ID`. Only keys that can hold
+/// node names are searched, because a topic or a group can also be named `clients`.
 fn first_external_name(value: &mut Value) -> Option<&mut String> {
     const WITH_NODES: [&str; 12] =
         ["cut", "heal", "reset", "slow_link", "hold", "drop", "delay", "when", "do", "from", "to", "between"];

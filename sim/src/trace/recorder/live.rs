@@ -33,7 +33,8 @@ const LONGEST_TEXT: usize = 600;
 /// A series of similar events ends after a gap of this length, or at the next step.
 const LONGEST_GAP: Micros = Micros(5_000_000);
 
-/// Before a line, the traffic is reported only if it began at least this long ago. Before a step, it always is.
+/// A summary of the client traffic is added before an event's line only if it covers at least this much time. Before a
+/// step's heading, the summary is always added.
 const TRAFFIC_INTERVAL: Micros = Micros(1_000_000);
 
 /// The part of a [`Recorder`] that only a cluster with real clients has.
@@ -42,7 +43,7 @@ pub(super) struct Live {
     leaders: Leaders,
     series: BTreeMap<Similar, Series>,
     traffic: Traffic,
-    /// The empty line that will report the traffic. It has the time of the last line or of the last traffic.
+    /// The next traffic summary line, still without text. It has the time of the latest line or the latest traffic.
     traffic_line: Option<Line>,
     /// The number of entries that were removed.
     left_out: usize,
@@ -54,7 +55,7 @@ struct Series {
     /// The number of events, with or without a line.
     count: u64,
     last: Time,
-    /// The index of the series' last line among the entries.
+    /// The index in the timeline's entries of the last line that was added for this series.
     place: usize,
 }
 
@@ -167,7 +168,7 @@ impl Recorder {
         true
     }
 
-    /// Returns the counts of the traffic that has no line yet, for traffic at `moment`.
+    /// Returns the counters for the next traffic summary line, and sets that line's time to `moment`.
     fn traffic(&mut self, moment: Moment, known: Known<'_>) -> &mut Traffic {
         if self.live().traffic_line.is_none() {
             let clients = known.nodes.all_clients.expect("the cluster serves real clients");
@@ -199,7 +200,8 @@ impl Recorder {
         )
     }
 
-    /// Counts an event in the last line of its series, if the series has all its lines. Returns whether it has.
+    /// If a series of similar events has reached its limit of lines, counts the new event in the series' last line and
+    /// returns true.
     fn extend_series(&mut self, similar: &Similar, at: Time) -> bool {
         let Some(series) = self.live().series.get_mut(similar) else { return false };
         if series.count < similar.most || at.since(series.last) > LONGEST_GAP {
@@ -246,7 +248,7 @@ impl Recorder {
         Arc::make_mut(&mut self.entries).push(entry);
     }
 
-    /// Adds the line about the traffic since the last such line, if there was any.
+    /// Adds a line that summarizes the client traffic since the previous summary, if there was any traffic.
     pub(super) fn report_traffic(&mut self) {
         let Some(Live { traffic, traffic_line, .. }) = self.live.as_deref_mut() else { return };
         if let Some((line, text)) = traffic_line.take().zip(traffic.in_words()) {

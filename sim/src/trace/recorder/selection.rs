@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 /// The number of lines that a series of similar events usually gets.
 const MOST: u64 = 6;
 
-/// The number of lines that a series of events gets if each of them can lose records.
+/// The most lines for a series of similar events if each event can lose records.
 const MOST_LOSSES: u64 = 50;
 
 /// The most characters of a group id or a transactional id that are shown.
@@ -27,20 +27,20 @@ const LONGEST_NAME: usize = 100;
 /// The kind of the events that create partitions.
 const CREATED: &str = "Created";
 
-/// An event that gets a line, unless too many similar events precede it.
+/// An event that is selected for the timeline. It is printed unless too many similar events precede it.
 pub(super) struct Selected {
     pub wording: Wording,
-    /// `None` if the event always gets a line.
+    /// The key that groups this event with similar ones to limit their lines. `None` if the event is always printed.
     pub similar: Option<Similar>,
 }
 
-/// What similar events have in common.
+/// The key by which the timeline groups similar events into a series.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Similar {
     kind: &'static str,
     /// What the events are about, such as a topic or a group.
     subject: String,
-    /// The number of lines that a series of these events gets.
+    /// The most lines that are printed for one series of these events.
     pub most: u64,
 }
 
@@ -59,7 +59,8 @@ impl Similar {
         Similar::new(kind, topic, if is_internal(topic) { 1 } else { most })
     }
 
-    /// Returns the end of the last line of a series of `count` events. `until` is the time of the last event.
+    /// Returns the suffix, such as `(and 3 similar events)`, for the last printed line of a series of `count` events.
+    /// `until` is the time of the last event.
     pub fn summary(&self, count: u64, until: Option<Time>) -> String {
         let until = until.map_or(String::new(), |until| format!(", until {} ms", until.millis()));
         match count - self.most {
@@ -74,7 +75,7 @@ fn selected(text: String, similar: Similar) -> Option<Selected> {
     Some(Selected { wording: plain(Zoom::Story, text), similar: Some(similar) })
 }
 
-/// Selects an event with the text that it has in the timeline of a scenario, if that timeline shows it.
+/// Selects an event with the same text as in a scenario's default timeline. Returns `None` if that timeline omits it.
 fn as_usual(fact: &Fact<'_>, scene: &Scene<'_>, similar: impl FnOnce() -> Similar) -> Option<Selected> {
     let wording = word(fact, scene).filter(|wording| wording.zoom == Zoom::Story)?;
     Some(Selected { wording, similar: Some(similar()) })
@@ -263,7 +264,7 @@ fn transaction_subject(note: &TransactionNote) -> Option<&'static str> {
     }
 }
 
-/// Selects a request or response that is held, or one of a real client that is lost.
+/// Selects the event if a fault holds a request or response, or if a real client's request or response is lost.
 fn message(
     (api, side): (ApiKey, &str),
     to: NodeId,

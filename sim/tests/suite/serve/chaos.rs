@@ -4,12 +4,12 @@ use super::CREATE_ORDERS;
 use super::support::Server;
 use std::process::Command;
 
-/// Lets about `count` faults begin. A fault begins only between two `skip` steps.
+/// Skips enough time for about `count` random faults to begin. A fault can begin only between two `skip` steps.
 fn skip_through_faults(server: &Server, count: usize) {
     (0..2 * count).for_each(|_| server.steps(r#"[{"skip": "13s"}]"#));
 }
 
-/// Returns the headings of the steps in the story that the test has not posted itself.
+/// Returns the headings of the random faults' steps in `GET /story`. The test's own `skip` steps are left out.
 fn faults(server: &Server) -> Vec<String> {
     let story = server.text("/story");
     let headings = story.lines().flat_map(|line| line.split("── ").skip(1)).map(str::trim);

@@ -201,7 +201,8 @@ fn bytes_that_are_not_kafka_close_only_their_connection() {
         client.stream.write_all(bytes).unwrap();
         assert!(client.receive().is_none(), "{bytes:?}");
     }
-    // Metadata with 2^31 - 1 topics, an API for brokers only, and a version that does not exist.
+    // Three requests that the server must refuse: Metadata with 2^31 - 1 topics, an API that only brokers use, and a
+    // Metadata version that does not exist.
     for (key, version, body) in [(3, 1, &i32::MAX.to_be_bytes()[..]), (62, 0, &[]), (3, 99, &[])] {
         assert!(server.client(0, "").call(key, version, body).is_none(), "{key}");
     }

@@ -172,8 +172,8 @@ impl Transactions {
         self.external.unjudged_groups.insert(Arc::clone(group));
     }
 
-    /// Returns whether only the known transactions can have changed the committed offsets of a group, as far as
-    /// external clients are concerned.
+    /// Returns whether external clients have changed the committed offsets of `group` only in transactions that the
+    /// checkers know.
     pub(in crate::checkers) fn explains_offsets_of(&self, group: &str) -> bool {
         !self.external.unjudged_groups.contains(group)
     }
