@@ -46,7 +46,7 @@ pub(crate) struct AddPartitions {
     given: Option<Vec<Vec<BrokerId>>>,
     existing: Arc<BTreeMap<i32, ReplicaAssignment>>,
     stage: Stage,
-    /// If a broker runs the command for a real client's request, the number of partitions in the cluster.
+    /// The number of partitions in the cluster. Set only when a broker runs this command for a real client's request.
     cluster_partitions: Option<usize>,
 }
 
@@ -73,7 +73,8 @@ impl AddPartitions {
         }
     }
 
-    /// Proceeds as a broker does for a real client's request, in a cluster that has `cluster_partitions` partitions.
+    /// Like `proceed`, for a broker that handles a real client's CreatePartitions request. `cluster_partitions` is the
+    /// number of partitions in the cluster.
     pub fn proceed_for_request(&mut self, outcome: Outcome, cluster_partitions: usize, era: &Era) -> Step {
         self.cluster_partitions = Some(cluster_partitions);
         self.proceed(outcome, era)

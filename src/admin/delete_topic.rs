@@ -66,7 +66,7 @@ pub(crate) fn mark(topic: Topic) -> Next {
     Next::Ask(vec![create(format!("{DELETE_TOPICS}/{topic}").into(), ZnodeData::Empty)])
 }
 
-/// Handles the result of [`mark`]. It is no error if the topic was already marked.
+/// Handles the result of marking a topic for deletion ([`mark`]). A topic that was already marked is not an error.
 pub(crate) fn on_marked(topic: Topic, outcome: Outcome) -> Step {
     match only(outcome) {
         Ok(_) | Err(ZkError::NodeExists) => Ok(Next::Done),

@@ -57,7 +57,8 @@ pub(crate) fn placement(
     Ok(Placement::Assigned(assignment.iter().map(assigned).collect()))
 }
 
-/// Returns the result for a topic that is created with this placement, without its id and its list of settings.
+/// Returns the CreateTopics result for a topic with this replica placement. The result has no topic id and no list of
+/// settings yet.
 pub(crate) fn created(topic: &NewTopic, placement: &Placement) -> CreatedTopic {
     let replication_factor = match placement {
         Placement::Counted { replication_factor, .. } => *replication_factor,

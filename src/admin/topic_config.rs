@@ -38,7 +38,8 @@ pub(crate) struct AlterTopicConfig {
     /// The entity's complete settings after the change.
     settings: BTreeMap<String, String>,
     stage: Stage,
-    /// The request that a broker is handling. It determines `changes` once the current settings have been read.
+    /// The AlterConfigs or IncrementalAlterConfigs request, if a broker runs this command. `changes` is computed from
+    /// the request once the current settings have been read.
     request: Option<ConfigAlteration>,
 }
 

@@ -276,7 +276,7 @@ impl Broker {
         self.client_ids = client_ids;
     }
 
-    /// Tells the broker the `client.id` of one more client.
+    /// Registers the `client.id` of the client `node` with this broker.
     pub fn add_client_id(&mut self, node: NodeId, client_id: &str) {
         Arc::make_mut(&mut self.client_ids).insert(node, client_id.into());
     }

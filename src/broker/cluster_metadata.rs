@@ -115,7 +115,8 @@ impl Broker {
         }
     }
 
-    /// Returns how a topic is created automatically, or `None` if too few brokers are live for an internal topic.
+    /// Returns the specification of an automatically created topic, or `None` for an internal topic that needs more
+    /// live brokers.
     fn automatic_topic(&self, internal: Option<InternalTopic>) -> Option<NewTopic> {
         let Some(internal) = internal else {
             let config = &self.data.config;

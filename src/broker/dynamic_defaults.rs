@@ -20,8 +20,9 @@ impl DynamicDefaults {
         DynamicDefaults { static_config: Arc::clone(static_config), is_reconfigured: false }
     }
 
-    /// Applies the settings for the state of producers, and returns the broker's new defaults for topics. `dynamic` has
-    /// the cluster-wide dynamic defaults, then the broker's own dynamic settings, which take precedence.
+    /// Applies the dynamic settings for producer id expiration and transaction verification, and returns the broker's
+    /// new defaults for topics. `dynamic` has the cluster-wide dynamic defaults, then the broker's own dynamic
+    /// settings, which take precedence.
     pub fn apply(
         &mut self,
         dynamic: [StoredSettings; 2],

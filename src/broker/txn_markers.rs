@@ -86,7 +86,7 @@ impl DataPlane {
         DescribeProducersResponse { partitions: partitions.collect() }
     }
 
-    /// Handles the complete form of DescribeProducers.
+    /// Handles a real client's DescribeProducers request, whose response includes each producer's last timestamp.
     pub(super) fn describe_producers_with_timestamps(
         &self,
         request: &DescribeProducersRequest,

@@ -59,7 +59,7 @@ impl<'a> ConfigDescriber<'a> {
         ConfigDescriber { era, sources, topic_defaults }
     }
 
-    /// Adds a static broker setting that follows from the way in which the process was started.
+    /// Adds a static broker setting that is derived from how the broker was started, such as `process.roles`.
     pub fn add_static(&mut self, name: &str, value: &str) {
         self.sources[2].1.insert(name.to_owned(), value.to_owned());
     }
@@ -116,8 +116,8 @@ impl<'a> ConfigDescriber<'a> {
         listed
     }
 
-    /// Returns the values that could apply to a broker setting, starting with the one that does. The list is empty if
-    /// the setting itself has no value, even if a synonym has one.
+    /// Returns the synonyms that DescribeConfigs lists for a broker setting, starting with the setting's own value. The
+    /// list is empty if the setting itself has no value, even if a synonym has one.
     fn synonyms(&self, name: &str, config_type: ConfigType) -> Vec<ConfigSynonym> {
         let only = [name];
         let group = SYNONYMS.iter().find(|group| group.contains(&name)).map_or(&only[..], |group| *group);
@@ -147,7 +147,8 @@ impl<'a> ConfigDescriber<'a> {
         };
         match duration {
             None => Some(unlimited.to_string()),
-            // The configured duration is too long for `Micros`, so the caller reports the configured text.
+            // The configured duration overflowed `Micros`. `None` makes the caller report the value as it was
+            // configured.
             Some(Micros(u64::MAX)) => None,
             Some(duration) => Some(duration.millis().to_string()),
         }

@@ -96,7 +96,7 @@ pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malfo
     read_subscription_with(bytes, era, |name| Some(Topic::new(name)))
 }
 
-/// Decodes a subscription, without the topics whose names are not interned.
+/// Decodes a subscription. Omits topic names that this process has not interned, because no such topic exists.
 pub(crate) fn read_known_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
     read_subscription_with(bytes, era, Topic::existing)
 }
@@ -117,7 +117,7 @@ pub fn read_topics(
     Ok(topics.into_iter().flatten().collect())
 }
 
-/// Returns the topic for a decoded name, or `None` to leave the name out.
+/// A function that maps a decoded topic name to its topic, or to `None` if the decoder should omit that topic.
 type LookUp = fn(&str) -> Option<Topic>;
 
 fn read_subscription_with(bytes: &Bytes, era: &Era, look_up: LookUp) -> Result<Subscription, Malformed> {
@@ -154,7 +154,7 @@ pub fn read_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> 
     read_assignment_with(bytes, |name| Some(Topic::new(name)))
 }
 
-/// Decodes an assignment, without the partitions of topics whose names are not interned. No such topic exists.
+/// Decodes an assignment. Omits topic names that this process has not interned, because no such topic exists.
 ///
 /// # Errors
 /// Returns `Malformed` if the bytes are not a valid assignment.

@@ -41,7 +41,7 @@ pub(super) enum AdminStep {
 #[derive(Clone, Debug)]
 pub(super) struct Elections {
     unclean: bool,
-    /// Whether the request has the complete form, whose response has a result for each partition.
+    /// Whether the response must have a result for each partition, as a real client expects.
     is_complete_form: bool,
     /// The partitions for which the controller runs an election.
     electable: Vec<TopicPartition>,

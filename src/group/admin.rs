@@ -35,7 +35,7 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::collections::btree_map::Entry;
 
-/// Whether the state filter of ListGroups ignores the case of letters, from each release on.
+/// For each range of Kafka releases: whether the state filter of ListGroups is case-insensitive.
 const FILTER_IGNORES_CASE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 8, 0), true)];
 
 /// A deletion of a group or of offsets, whose tombstones are being appended.
@@ -44,7 +44,7 @@ pub(super) struct Deletion {
     requester: Requester,
     /// The results of the partitions in an OffsetDelete request. `None` for DeleteGroups.
     partitions: Option<Vec<(TopicPartition, Option<ErrorCode>)>>,
-    /// The group before the deletion.
+    /// The group as it was before the deletion, which is restored if the leader rejects the tombstones.
     before: Box<Group>,
 }
 
@@ -208,7 +208,8 @@ impl GroupCoordinator {
         let removes_group = deletion.partitions.is_none() || !is_new && group.is_unused();
         let offset = |partition: &TopicPartition| Key::Offset { group: name.clone(), partition: *partition };
         let mut keys: Vec<Key> = gone.iter().map(offset).collect();
-        // A group at generation 0 has no group metadata record. From Kafka 4.0 on it still gets a tombstone.
+        // A group at generation 0 has no group metadata record to delete. Kafka 4.0 and later write a tombstone for the
+        // group anyway.
         if removes_group && (is_new || group.generation > 0) {
             keys.push(Key::Group { group: name.clone() });
         }

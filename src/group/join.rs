@@ -153,7 +153,8 @@ impl Group {
         }
         if self.pending.contains_key(id) {
             if request.instance.is_some() {
-                // Only a dynamic member is given a pending member id. Kafka throws an exception for a static one.
+                // Only dynamic members get pending member ids. Kafka throws an exception if a static member joins with
+                // such an id.
                 return Err(KafkaError::UnknownServerError);
             }
             self.add_member(requester, id.clone(), request, context);

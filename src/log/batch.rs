@@ -117,7 +117,7 @@ pub struct KnownCrc(Validity);
 enum Validity {
     #[default]
     Unknown,
-    /// The batch has this CRC.
+    /// This CRC is known to be correct for the batch.
     Crc(u32),
     /// The batch replaces records that the leader must reject with this error ([`RecordSet::refused`]).
     Refused(KafkaError),

@@ -41,7 +41,7 @@ const SMALLEST_ENTRY: u64 = 26;
 /// The batches that a real client has sent for one partition, before their contents are validated.
 #[derive(Clone, Debug)]
 pub struct ClientRecords {
-    /// At least one batch or entry. They share the bytes of the request.
+    /// The record batches, or the entries of a v0 or v1 message set. Never empty. They share the request's buffer.
     entries: Vec<RecordBatch>,
     rule: CompactedTopic,
 }
@@ -101,7 +101,8 @@ impl ClientRecords {
     }
 }
 
-/// Returns the code that a release sends for an invalid record, which is the same in every Produce version.
+/// Returns the error for an invalid record: INVALID_RECORD, or CORRUPT_MESSAGE in older releases. It does not depend on
+/// the Produce version.
 fn invalid_record(rule: CompactedTopic) -> KafkaError {
     rule.refusal(i16::MAX)
 }
@@ -140,7 +141,7 @@ fn decompress(
         return Err(MessageTooLarge);
     }
     let result = compression.decompress_within(bytes, limit);
-    // A failed attempt may have decompressed as much as the limit.
+    // A failed decompression counts as `limit` bytes, because it may have produced that many.
     *decompressed += result.as_ref().map_or(limit, Vec::len);
     match result {
         Ok(plain) => Ok(plain.into()),

@@ -213,7 +213,7 @@ fn decompress_snappy(bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressEr
     }
     let (mut rest, mut out) = (bytes, Vec::new());
     while !rest.is_empty() {
-        // Several streams can be concatenated, each with its own header.
+        // Several snappy streams can be concatenated, each with its own header.
         if has_header(rest) {
             rest = rest.get(SNAPPY_HEADER.len()..).ok_or(DecompressError::Corrupt)?;
             continue;

@@ -1,4 +1,4 @@
-//! The complete form of AlterPartitionReassignments (API key 45), whose response has a result for each partition.
+//! AlterPartitionReassignments (API key 45) for real clients, whose response has a result for each partition.
 
 use super::complete_elect_leaders::PartitionResults;
 use crate::ids::{BrokerId, TopicPartition};

@@ -1,6 +1,6 @@
 //! CreatePartitions (API key 37) as real clients send it: with several topics, `validate_only` and a timeout.
 //!
-//! A KRaft controller rejects a whole request with the short form of the response.
+//! To reject the whole request, a KRaft controller sends the single-topic `CreatePartitionsResponse` with the error.
 
 use super::api_error::ApiError;
 use super::create_partitions::CreatePartitionsRequest;

@@ -1,6 +1,6 @@
 //! CreateTopics (API key 19) as real clients send it: with several topics, defaults, `validate_only` and a timeout.
 //!
-//! A KRaft controller rejects a whole request with the short form of the response.
+//! To reject the whole request, a KRaft controller sends the single-topic `CreateTopicsResponse` with the error.
 
 use super::api_error::ApiError;
 use super::describe_configs::ConfigEntry;
@@ -75,7 +75,7 @@ impl CompleteCreateTopicsRequest {
 }
 
 impl CompleteCreateTopicsResponse {
-    /// Lists the settings of each created topic, as DescribeConfigs would.
+    /// Fills in the settings of each created topic in the response, as DescribeConfigs would list them.
     pub(crate) fn list_configs(&mut self, describer: &ConfigDescriber<'_>) {
         for created in self.topics.values_mut().flatten() {
             created.configs = describer.topic(&created.overrides);

@@ -1,6 +1,6 @@
 //! DeleteTopics (API key 20) as real clients send it: with several topics, topic ids and a timeout.
 //!
-//! A KRaft controller rejects a whole request with the short form of the response.
+//! To reject the whole request, a KRaft controller sends the single-topic `DeleteTopicsResponse` with the error.
 
 use super::api_error::ApiError;
 use crate::ids::{Topic, TopicId};

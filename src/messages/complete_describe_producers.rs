@@ -1,4 +1,4 @@
-//! The complete form of DescribeProducers (API key 61), whose response also has the last timestamp of each producer.
+//! DescribeProducers (API key 61) for real clients, whose response also has the last timestamp of each producer.
 
 use super::describe_producers::{DescribeProducersRequest, ProducerState};
 use crate::error::KafkaError;

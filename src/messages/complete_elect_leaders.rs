@@ -1,4 +1,4 @@
-//! The complete form of ElectLeaders (API key 43), whose response has a result for each partition.
+//! ElectLeaders (API key 43) for real clients, whose response has a result for each partition.
 
 use crate::command::OperatorError;
 use crate::ids::TopicPartition;

@@ -1,4 +1,4 @@
-//! The complete form of IncrementalAlterConfigs (API key 44, KIP-339), with operations on lists and `validate_only`.
+//! IncrementalAlterConfigs (API key 44, KIP-339) for real clients, with operations on lists and `validate_only`.
 //!
 //! A request on the wire that names several resources becomes one of these requests for each resource.
 

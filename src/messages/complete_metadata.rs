@@ -30,7 +30,8 @@ pub struct CompleteMetadataResponse {
     pub unknown_ids: Vec<TopicId>,
     /// The replicas whose broker or log directory is offline, for each partition that has such replicas.
     pub offline_replicas: BTreeMap<TopicPartition, Vec<BrokerId>>,
-    /// The error for requested names that are not legal topic names, which the request cannot represent.
+    /// The error to report for each illegal topic name. The wire translation adds those topics to the response, because
+    /// [`CompleteMetadataRequest`] cannot hold their names.
     pub illegal_name_error: KafkaError,
 }
 

@@ -48,7 +48,7 @@ pub enum ConfigSource {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ConfigType {
-    /// No `ConfigDef` lists the setting.
+    /// The type is unknown, because none of Kafka's config definitions (`ConfigDef`) has the setting.
     Unknown = 0,
     /// `true` or `false`.
     Boolean = 1,
@@ -66,7 +66,7 @@ pub enum ConfigType {
     List = 7,
     /// The name of a Java class.
     Class = 8,
-    /// A secret.
+    /// A password or another sensitive value.
     Password = 9,
 }
 

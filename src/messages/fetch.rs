@@ -82,8 +82,8 @@ pub struct AbortedTransaction {
 pub struct FetchRequest {
     /// The consumer's isolation level.
     pub isolation: IsolationLevel,
-    /// The broker epoch of the follower that sends the Fetch request. Set only in KRaft clusters (KIP-903). A real
-    /// client's request has [`FetchRequest::REAL_CLIENT`].
+    /// The broker epoch of the follower that sends the Fetch request (KIP-903). Followers set it only in KRaft
+    /// clusters. In a real client's request, the field is [`FetchRequest::REAL_CLIENT`].
     pub replica_epoch: Option<BrokerEpoch>,
     /// The fetching follower, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
@@ -230,9 +230,9 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
-    /// The `replica_epoch` of a consumer on the wire. The broker sends such a consumer the last stable offset with
-    /// every isolation level. Simulated consumers have no `replica_epoch`, and read that offset only with
-    /// `read_committed`.
+    /// The `replica_epoch` value that marks a real client's Fetch request. The broker returns the last stable offset to
+    /// a real client at every isolation level. Simulated consumers have no `replica_epoch`, and read that offset only
+    /// with `read_committed`.
     pub const REAL_CLIENT: Option<BrokerEpoch> = Some(BrokerEpoch(-1));
 
     /// Drops the fields that this version of the API does not have.

@@ -436,7 +436,7 @@ apis! {
     /// Describes a group that uses the consumer rebalance protocol of KIP-848.
     consumer_group_describe: ConsumerGroupDescribe(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse) = 69, Broker;
 
-    // APIs that only real clients use: settings and operators' tools.
+    // APIs that only real clients use: configs and cluster administration.
     /// Lists access control rules.
     describe_acls: DescribeAcls(DescribeAclsRequest, DescribeAclsResponse) = 29, Broker;
     /// Lists the settings of topics and brokers.
@@ -447,11 +447,11 @@ apis! {
     describe_log_dirs: DescribeLogDirs(DescribeLogDirsRequest, DescribeLogDirsResponse) = 35, Broker;
 
     [complete forms]
-    // Records.
+    // APIs that read or write records.
     /// A client lists the offsets at which segments start, with version 0 of ListOffsets.
     segment_offsets: SegmentOffsets(SegmentOffsetsRequest, SegmentOffsetsResponse) of ListOffsets;
 
-    // Topics and cluster metadata.
+    // APIs for topics and cluster metadata.
     /// Metadata with topic ids, automatic topic creation, the cluster id and offline replicas.
     complete_metadata: CompleteMetadata(CompleteMetadataRequest, CompleteMetadataResponse) of Metadata;
     /// CreateTopics for several topics.
@@ -461,11 +461,11 @@ apis! {
     /// CreatePartitions for several topics.
     complete_create_partitions: CompleteCreatePartitions(CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse) of CreatePartitions;
 
-    // Groups and transactions.
+    // APIs for groups and transactions.
     /// ListTransactions with its filters.
     complete_list_transactions: CompleteListTransactions(CompleteListTransactionsRequest, CompleteListTransactionsResponse) of ListTransactions;
 
-    // Settings and operators' tools.
+    // APIs for configs and cluster administration.
     /// ElectLeaders with a result for each partition.
     complete_elect_leaders: CompleteElectLeaders(CompleteElectLeadersRequest, CompleteElectLeadersResponse) of ElectLeaders;
     /// IncrementalAlterConfigs with operations on lists and `validate_only`.

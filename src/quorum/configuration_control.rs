@@ -43,7 +43,7 @@ impl QuorumController {
         decide(changed, |outcome| IncrementalAlterConfigsResponse { outcome }.into())
     }
 
-    /// Handles AlterConfigs, and the complete form of IncrementalAlterConfigs.
+    /// Handles AlterConfigs, and IncrementalAlterConfigs as real clients send it.
     pub(super) fn apply_alteration(&self, alteration: &ConfigAlteration) -> ControllerResult {
         let changed = alteration
             .changes(&self.state.stored_settings(alteration.resource), &self.era)

@@ -246,7 +246,8 @@ impl TransactionMetadata {
         if producer.0 != self.now.producer.0 {
             Err(KafkaError::InvalidProducerIdMapping)
         } else if producer.1 != self.now.producer.1 || producer.1 == NO_EPOCH {
-            // A transactional id has no epoch until its first InitProducerId succeeds, and no producer until then.
+            // A transactional id has `NO_EPOCH` until its first InitProducerId succeeds. No producer is valid before
+            // then.
             Err(KafkaError::ProducerFenced)
         } else if matches!(self.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
             Err(KafkaError::ConcurrentTransactions)

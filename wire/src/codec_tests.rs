@@ -79,7 +79,7 @@ fn encoded(message: &Message, version: i16, fields: &Struct) -> Bytes {
 }
 
 fn decoded(message: &Message, version: i16, body: &[u8]) -> Struct {
-    // `Reader::body` begins with the tagged fields of the header.
+    // `Reader::body` first reads the header's tagged fields, so a flexible version needs an empty list of them.
     let header: &[u8] = if message.flexible.contains(&version) { &[0] } else { &[] };
     Reader::new([header, body].concat().into()).body(message, version).unwrap()
 }
@@ -139,7 +139,8 @@ fn through<M: Decodable + Encodable>(mut bytes: Bytes, version: i16) -> Result<B
 
 type Through = fn(Bytes, i16) -> Result<Bytes, String>;
 
-/// Returns the key of an API, its versions in `kafka-protocol`, and [`through`] for its request and its response.
+/// Returns an API's key, the versions that the crate `kafka-protocol` supports, and the functions that decode and
+/// re-encode its request and its response ([`through`]).
 fn api<R: Request>() -> (i16, std::ops::RangeInclusive<i16>, [Through; 2]) {
     (R::KEY, R::VERSIONS.min..=R::VERSIONS.max, [through::<R>, through::<R::Response>])
 }

@@ -1,4 +1,5 @@
-//! What the translation of an API knows besides the fields of the request.
+//! The context for translating a request: the receiving broker, the request header, and the state that all connections
+//! to the cluster share.
 
 use kafka::era::Release;
 use kafka::error::{ErrorCode, KafkaError};
@@ -21,7 +22,8 @@ pub(crate) struct Cluster {
     racks: BTreeMap<BrokerId, Option<Arc<str>>>,
     pub is_memory_full: bool,
     names: BTreeSet<&'static str>,
-    /// The name of each topic id that a response has contained. A client has no other source of topic ids.
+    /// The topic name for each topic id that was sent in a response. Clients learn topic ids only from responses, so
+    /// they can know no other ids.
     topics_by_id: BTreeMap<TopicId, Topic>,
     /// The ids that responses have contained for each topic name, oldest first.
     ids_by_topic: BTreeMap<Topic, Vec<TopicId>>,

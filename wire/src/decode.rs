@@ -76,7 +76,7 @@ impl Reader {
             kind => self.value(kind)?,
         };
         if matches!(value, Value::Null) && !is_nullable {
-            return Err(Refusal::new(format!("{} is null", field.name)));
+            return Err(Refusal::new(format!("the non-nullable field {} is null", field.name)));
         }
         Ok(value)
     }
@@ -108,8 +108,8 @@ impl Reader {
         })
     }
 
-    /// Reads the length of a string, an array or bytes. It has `size` bytes unless the version is flexible. Returns
-    /// `None` for null.
+    /// Reads the length prefix of a string, an array or bytes. The prefix has `size` bytes, or is a varint in a
+    /// flexible version. Returns `None` for null.
     fn length(&mut self, size: usize) -> Result<Option<usize>, Refusal> {
         let length = if self.is_flexible { i64::from(self.varint()?) - 1 } else { self.int(size)? };
         let Ok(length) = usize::try_from(length) else { return Ok(None) };
@@ -150,15 +150,16 @@ impl Reader {
 
     fn require(&self, length: usize) -> Result<(), Refusal> {
         match self.rest.len() {
-            left if left < length => {
-                Err(Refusal::new(format!("{length} bytes are needed, but {left} remain")))
-            }
+            left if left < length => Err(Refusal::new(format!(
+                "a field needs {length} bytes, but only {left} remain in the frame"
+            ))),
             _ => Ok(()),
         }
     }
 
     fn count_values(&mut self, count: usize) -> Result<(), Refusal> {
-        let too_many = || Refusal::new(format!("it has more than {MOST_VALUES} fields and array elements"));
+        let too_many =
+            || Refusal::new(format!("the message has more than {MOST_VALUES} fields and array elements"));
         self.values_left = self.values_left.checked_sub(count).ok_or_else(too_many)?;
         Ok(())
     }

@@ -6,7 +6,7 @@ use crate::schema::{Field, Kind, Message};
 use crate::value::{Struct, Value};
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// The size from which bytes are shared instead of copied.
+/// A byte buffer of at least this size becomes a separate piece of the response frame, instead of being copied.
 const SHARED_FROM: usize = 1024;
 
 /// The API key of ApiVersions. Its response header never has tagged fields, so that every client can read it.
@@ -34,7 +34,7 @@ pub(crate) fn response(
 
 pub(crate) struct Writer {
     pieces: Vec<Bytes>,
-    /// The bytes that follow the finished pieces.
+    /// The buffer that is being written. It follows `pieces` in the frame.
     open: BytesMut,
     version: i16,
     is_flexible: bool,
@@ -118,7 +118,10 @@ impl Writer {
             (Kind::Uuid, Value::Uuid(id)) => self.open.put_u128(*id),
             (Kind::Str, Value::Str(text)) => {
                 if i16::try_from(text.len()).is_err() {
-                    return Err(Refusal::new(format!("the response's {} is too long", field.name)));
+                    return Err(Refusal::new(format!(
+                        "the response field {} is longer than 32767 bytes",
+                        field.name
+                    )));
                 }
                 self.length(Some(text.len()), 2);
                 self.open.put_slice(text.as_bytes());
@@ -141,8 +144,8 @@ impl Writer {
         }
     }
 
-    /// Writes the length of a string, an array or bytes, or `None` for null. It has `size` bytes unless the version is
-    /// flexible.
+    /// Writes the length prefix of a string, an array or bytes. `None` means null. The prefix has `size` bytes, or is a
+    /// varint in a flexible version.
     fn length(&mut self, length: Option<usize>, size: usize) {
         match self.is_flexible {
             true => self.varint(length.map_or(0, |length| length + 1)),

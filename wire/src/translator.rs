@@ -14,7 +14,8 @@ use kafka::messages::{ApiKey, Request, Response};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The most groups, topics or other resources in one request, for APIs whose requests are split for the broker.
+/// The maximum number of groups, partitions or other resources in one client request. It also limits the number of
+/// broker requests that one client request is split into.
 pub const MOST_REQUESTS: usize = 10_000;
 
 /// Translates the frames of all connections to one cluster.
@@ -31,7 +32,7 @@ pub struct Call {
     pub client_id: Arc<str>,
     /// The requests to send to the broker in this order, each with its API version. There is at least one.
     pub requests: Vec<(i16, Request)>,
-    /// What [`Translator::encode`] needs besides the responses.
+    /// The state that [`Translator::encode`] needs, besides the broker's responses, to build the response frame.
     pub pending: Pending,
 }
 
@@ -40,7 +41,7 @@ pub struct Pending {
     origin: Origin,
     correlation_id: i32,
     schema: &'static Message,
-    /// The number of requests that the translation asked for.
+    /// The number of broker requests that the client's request was translated into.
     requests: usize,
     respond: Respond,
 }
@@ -64,9 +65,10 @@ impl Translator {
     /// If the frame is malformed, exceeds a limit, or has an API or version that the broker does not offer.
     pub fn decode(&mut self, broker: BrokerId, release: Release, frame: Bytes) -> Result<Call, Refusal> {
         let mut reader = Reader::new(frame);
-        let Header { key, version, correlation_id, client_id } =
-            reader.header().map_err(|reason| Refusal::new(format!("the header is malformed: {reason}")))?;
-        let not_offered = || Refusal::new(format!("API key {key} is not offered"));
+        let Header { key, version, correlation_id, client_id } = reader
+            .header()
+            .map_err(|reason| Refusal::new(format!("the request header is malformed: {reason}")))?;
+        let not_offered = || Refusal::new(format!("the broker does not support API key {key}"));
         let (api, offered) =
             apis::offered(release).find(|(api, _)| api.key.key() == key).ok_or_else(not_offered)?;
         let [request, schema] = schema::of(key).expect("every offered API has a schema");
@@ -78,7 +80,7 @@ impl Translator {
             origin.version = 0;
             apis::api_versions::unsupported_version(&offered)
         } else {
-            return Err(Refusal::new(format!("{} v{version} is not offered", api.key.name())));
+            return Err(Refusal::new(format!("the broker does not support {} v{version}", api.key.name())));
         };
         if requests.len() > MOST_REQUESTS {
             return Err(Refusal::new(format!("{} names more than {MOST_REQUESTS} resources", request.name)));
@@ -88,8 +90,8 @@ impl Translator {
             other => other.newest_version(release).unwrap_or(0),
         };
         let count = requests.len();
-        // A request that the translation answers by itself still needs a broker that responds, so that a paused or
-        // unreachable broker is silent. ApiVersions changes nothing on the broker.
+        // Even if the translator can answer by itself, a paused or unreachable broker must not appear to respond. So
+        // send the broker an ApiVersions request, which has no side effects, and wait for its response.
         if requests.is_empty() {
             requests.push(ApiVersionsRequest::default().into());
         }

@@ -105,7 +105,7 @@ impl Struct {
         self.read_nullable(name, |value| if let Value::Struct(child) = value { Some(child) } else { None })
     }
 
-    /// Returns an array of structs. Null is returned as an empty array, here and in the following methods.
+    /// Returns a field that is an array of structs. Like the other array getters, it returns an empty array for null.
     pub fn structs(&self, name: &str) -> &[Struct] {
         self.read_nullable(name, |value| if let Value::Structs(all) = value { Some(&all[..]) } else { None })
             .unwrap_or_default()

@@ -27,7 +27,8 @@ impl Random {
     }
 }
 
-/// Returns a request for the group `g` or the transactional id `a`. Most of its fields fit the coordinator's state.
+/// Returns a random request for the group `g` or the transactional id `a`. Most of its fields match the coordinator's
+/// current state.
 fn any_request(broker: &Broker, random: &mut Random) -> Request {
     let known = broker.groups().group("g");
     let mut members: Vec<Arc<str>> = vec!["".into()];
@@ -76,7 +77,8 @@ fn any_request(broker: &Broker, random: &mut Random) -> Request {
             leave_group::LeaveGroupRequest { group, members }.into()
         }
         8 | 9 => {
-            // Before transactions were verified, offsets with a future epoch made the leader reject all later markers.
+            // The test never commits offsets with a future producer epoch. In releases without transaction
+            // verification, such a commit makes the leader reject all later transaction markers.
             let producer = Some(producer).filter(|producer| producer.1 <= epoch && random.below(2) == 0);
             commit(producer, ("g", random.pick(&[generation, -1]), &member), "t-0", 0)
         }
@@ -109,7 +111,8 @@ fn states(broker: &Broker) -> (Option<GroupState>, Option<TransactionState>) {
     (broker.groups().group("g").map(|group| group.state), transaction.map(|metadata| metadata.now.state))
 }
 
-/// Runs the test against a cluster. `$broker` is the coordinator of that cluster.
+/// Sends random requests to a cluster, and checks that no member or transaction outlasts its timeout. `$broker` is the
+/// cluster's coordinator.
 macro_rules! send_any_requests {
     ($cluster:ident, $broker:expr) => {
         let release = $cluster.network.era.release;

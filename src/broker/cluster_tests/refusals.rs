@@ -42,7 +42,7 @@ enum To {
     NoReplica,
     /// Broker 2 of a cluster with ZooKeeper.
     ZkBroker,
-    /// Broker 2 of a cluster with KRaft.
+    /// The test sends the request to broker 2 of a KRaft cluster.
     KRaftBroker,
     /// The controller of a cluster with ZooKeeper.
     ZkController,

@@ -51,8 +51,8 @@ struct PartitionStatus {
     /// Whether the DeleteRecords request is still waiting for this partition's low watermark to reach the requested
     /// offset.
     waits: bool,
-    /// Whether the broker knew the partition when the request arrived. Only then does the request watch it, because the
-    /// purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+    /// Whether the broker knew the partition when the request arrived. A delayed request watches only known partitions:
+    /// the purgatory indexes watchers by partition number, and an unknown partition's number can be arbitrarily large.
     is_known: bool,
 }
 

@@ -527,9 +527,10 @@ impl CachedPartition {
 /// The ids of the fetch sessions that contain each partition. They are notified when the partition changes.
 #[derive(Clone, Default, Debug)]
 struct Readers {
-    /// The partitions with numbers in `DENSE_PARTITIONS`.
+    /// The session ids for partitions whose numbers are small enough to be array indexes (`DENSE_PARTITIONS`).
     dense: PartitionMap<Vec<i32>>,
-    /// All other partitions. A session can contain any partition number, because the partition need not exist.
+    /// The session ids for partitions outside `DENSE_PARTITIONS`. A session can contain any partition number, because
+    /// the partition need not exist.
     sparse: BTreeMap<TopicPartition, Vec<i32>>,
 }
 

@@ -94,8 +94,8 @@ struct PartitionStatus {
     waits: bool,
     /// Whether the Produce version is new enough for an error response to name the partition's current leader.
     names_leader: bool,
-    /// Whether the broker knew the partition when the request arrived. Only then does the request watch it, because the
-    /// purgatory indexes its watchers by partition number, and an unknown partition can have any number.
+    /// Whether the broker knew the partition when the request arrived. A delayed request watches only known partitions:
+    /// the purgatory indexes watchers by partition number, and an unknown partition's number can be arbitrarily large.
     is_known: bool,
 }
 

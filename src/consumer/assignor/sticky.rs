@@ -323,7 +323,8 @@ fn read_partitions(bytes: &mut Bytes) -> Option<Vec<TopicPartition>> {
     for _ in 0..bytes.try_get_i32().ok()? {
         let length = usize::try_from(bytes.try_get_i16().ok()?).ok()?;
         let name = (bytes.len() >= length).then(|| bytes.split_to(length))?;
-        // The user data may come from a real client, so a name that is not interned is left out.
+        // Skip a topic name that this process has not interned: no such topic exists, and a real client's user data may
+        // contain any number of names.
         let topic = Topic::existing(std::str::from_utf8(&name).ok()?);
         for _ in 0..bytes.try_get_i32().ok()? {
             let partition = bytes.try_get_i32().ok()?;

@@ -94,8 +94,8 @@ fn alter_each<T>(
         if counts[&key(fields)] > 1 {
             return Err(invalid("Each resource must appear at most once."));
         }
-        // A broker can have any number of settings for listeners. Topics stay alterable, because a shorter retention
-        // frees memory.
+        // At the memory limit, refuse changes to broker settings, because a broker can have any number of listener
+        // settings. Topic settings can still change, because a shorter retention frees memory.
         if key(fields).0 == BROKER && context.is_memory_full() {
             let message = "Trial has reached its memory limit, and stores no broker settings.";
             return Err(OperatorError::new(KafkaError::PolicyViolation, message));
@@ -173,13 +173,14 @@ fn invalid(message: impl Into<String>) -> OperatorError {
     OperatorError::new(KafkaError::InvalidRequest, message)
 }
 
-/// Returns the fields that the results of all three APIs have.
+/// Returns the fields that a resource's result has in DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
 fn result((kind, name): ResourceKey, error: Option<OperatorError>) -> Struct {
     fields! { ResourceType: kind, ResourceName: name }.and(error_fields(error.map(Into::into)))
 }
 
 fn entry(mut entry: ConfigEntry, context: &Context<'_>) -> Struct {
-    // A simulated broker does not know the address at which real clients reach it.
+    // Fill in the listener settings here, because a simulated broker does not know the address at which real clients
+    // reach it.
     if let Some(address) = address_setting(&entry.name, context) {
         (entry.value, entry.source) = (Some(address), ConfigSource::StaticBroker);
         entry.synonyms.clear();

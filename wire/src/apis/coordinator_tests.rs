@@ -49,7 +49,8 @@ impl Client {
         (requests, response)
     }
 
-    /// Fetches all offsets of a group by topic id, which tells the client the id of the topic `t`.
+    /// Sends OffsetFetch v10 for all offsets of the group `g`. The response tells the test client the id of the topic
+    /// `t`.
     fn fetch_all(&mut self) -> Struct {
         let groups = vec![fields! { GroupId: "g", Topics: Value::Null }];
         self.send(ApiKey::OffsetFetch, 10, fields! { Groups: groups }).1

@@ -38,7 +38,7 @@ const REQUEST: Layout = Layout {
 };
 const RESPONSE: Layout = Layout { topics: "Responses", number: "PartitionIndex", ..REQUEST };
 
-/// What the response needs to know about the request.
+/// The parts of a Fetch request that are needed to build its response.
 struct Fetch {
     isolation: IsolationLevel,
     /// The topic id of each partition that was sent to the broker, from version 13 on.
@@ -100,8 +100,9 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     Ok(Translation::one(request, |response, context| fetch.respond(response, context)))
 }
 
-/// Returns the partitions to remove from the session. When a topic gets a new id, a client forgets a partition under
-/// the old id and lists it under the new one, which replaces the partition in the broker's session.
+/// Returns the partitions to remove from the fetch session. When a topic gets a new id, a client forgets a partition
+/// under the old id and lists it under the new id. Such a partition is not returned, because the new entry replaces the
+/// old one in the broker's session.
 fn forgotten(
     request: &Struct,
     listed: &BTreeMap<TopicPartition, TopicId>,
@@ -118,7 +119,9 @@ fn forgotten(
         );
     }
     match all.len() > MOST_REQUESTS {
-        true => Err(Refusal::new(format!("the request forgets more than {MOST_REQUESTS} partitions"))),
+        true => Err(Refusal::new(format!(
+            "the request removes more than {MOST_REQUESTS} partitions from its fetch session"
+        ))),
         false => Ok(all),
     }
 }
@@ -161,8 +164,8 @@ impl Fetch {
         })
     }
 
-    /// Returns how the response identifies a partition's topic. Returns `None` if the partition is known only to the
-    /// session, and the session could have it under one of several topic ids.
+    /// Returns the topic name or id under which the response lists a fetched partition. Returns `None` if only the
+    /// fetch session names the partition, the broker reports it as unknown, and its topic has had several ids.
     fn topic_key(&self, fetched: &FetchedPartition, context: &Context<'_>) -> Option<TopicKey> {
         let topic = fetched.partition.topic;
         if context.version < HAS_TOPIC_IDS {

@@ -20,7 +20,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let key_type = match request.i8("KeyType") {
         0 => CoordinatorType::Group,
         1 => CoordinatorType::Transaction,
-        // The only other type is the coordinator of a share group, which is not simulated.
+        // Kafka's only other key type is for share groups, which are not simulated.
         _ => {
             let found = std::iter::repeat(Err(KafkaError::InvalidRequest));
             return Ok(Translation::immediate(respond(keys, found, context)));

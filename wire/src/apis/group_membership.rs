@@ -23,14 +23,15 @@ pub(super) fn join(request: &Struct, context: &mut Context<'_>) -> Result<Transl
         return Ok(Translation::immediate(joined(refused.for_version(context.version))));
     }
     let session_timeout = request.i32("SessionTimeoutMs");
-    // Version 0 has no rebalance timeout, so the session timeout applies. A negative one is the same as zero.
+    // JoinGroup v0 has no rebalance timeout, so the session timeout applies. A negative rebalance timeout counts as
+    // zero.
     let rebalance_timeout =
         if context.version == 0 { session_timeout } else { request.i32("RebalanceTimeoutMs") };
     let join = JoinGroupRequest {
         group: request.str("GroupId"),
         client: context.client_id.clone(),
-        // A negative session timeout becomes one that is too long, so that the coordinator rejects it with any
-        // settings.
+        // The unsigned cast turns a negative session timeout into a very large one, which the coordinator rejects
+        // whatever its configured limits are.
         session_timeout: Micros::from_millis(session_timeout.cast_unsigned().into()),
         rebalance_timeout: Micros::from_millis(rebalance_timeout.into()),
         member: request.str("MemberId"),
@@ -40,9 +41,9 @@ pub(super) fn join(request: &Struct, context: &mut Context<'_>) -> Result<Transl
         reason: request.nullable_str("Reason"),
     };
     if *join.protocol_type == *PROTOCOL_TYPE {
-        // The coordinator ignores subscribed topics whose names are not interned. Intern them here, within the limit on
-        // names, so that it also protects the offsets of a topic that is created later. A malformed subscription is
-        // still passed on, as in Kafka.
+        // Intern the subscribed topic names (up to `MOST_TOPIC_NAMES`), because the coordinator ignores names that are
+        // not interned. The subscription then also protects the offsets of a topic that is created later. As in Kafka,
+        // a malformed subscription is still passed to the coordinator.
         for (_, subscription) in &join.protocols {
             let _ = read_topics(subscription, |name| context.topic(name).ok());
         }

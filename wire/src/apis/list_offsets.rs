@@ -60,8 +60,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     }))
 }
 
-/// Returns what a timestamp asks for. Before 3.9, a broker accepts all special timestamps that it knows in every
-/// version, and any other negative timestamp finds the first record.
+/// Converts the timestamp of a ListOffsets request to an offset query. Before Kafka 3.9, a broker accepts its special
+/// timestamps in every request version, and any other negative timestamp finds the first record.
 fn query(timestamp: i64, context: &Context<'_>) -> Result<OffsetQuery, KafkaError> {
     let is_checked = context.release.is_in(CHECKS_TIMESTAMP_VERSION);
     let version =

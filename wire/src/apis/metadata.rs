@@ -52,7 +52,7 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
             Err(error) => refused.push((name, error)),
         }
     }
-    // Version 0 has no null array, and asks for all topics with an empty one.
+    // Metadata v0 does not allow a null topic list, so an empty list requests all topics.
     let wants_all = request.is_null("Topics") || (context.version == 0 && listed.is_empty());
     let mut complete =
         CompleteMetadataRequest::new(MetadataRequest { topics: (!wants_all).then_some(topics) });

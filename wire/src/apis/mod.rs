@@ -35,12 +35,12 @@ use std::sync::Arc;
 
 /// All APIs that are offered to clients.
 const APIS: &[Api] = &[
-    // Records.
+    // APIs that read or write records.
     Api::new(ApiKey::Produce, produce::translate).offered_from(0),
     Api::new(ApiKey::Fetch, fetch::translate),
     Api::new(ApiKey::ListOffsets, list_offsets::translate),
     Api::new(ApiKey::OffsetsForLeaderEpoch, offset_for_leader_epoch::translate),
-    // Topics and cluster metadata.
+    // APIs for topics and cluster metadata.
     Api::new(ApiKey::ApiVersions, api_versions::translate),
     Api::new(ApiKey::Metadata, metadata::metadata),
     Api::new(ApiKey::DescribeCluster, metadata::describe_cluster),
@@ -48,7 +48,7 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::CreateTopics, topics::create_topics),
     Api::new(ApiKey::DeleteTopics, topics::delete_topics),
     Api::new(ApiKey::CreatePartitions, topics::create_partitions),
-    // Groups and transactions.
+    // APIs for groups and transactions.
     Api::new(ApiKey::FindCoordinator, find_coordinator::translate),
     Api::new(ApiKey::JoinGroup, group_membership::join),
     Api::new(ApiKey::SyncGroup, group_membership::sync),
@@ -68,7 +68,7 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::EndTxn, transactions::end),
     Api::new(ApiKey::DescribeTransactions, transactions::describe),
     Api::new(ApiKey::ListTransactions, transactions::list),
-    // Settings and operators' tools.
+    // APIs for configs and cluster administration.
     Api::new(ApiKey::DescribeConfigs, configs::describe),
     Api::new(ApiKey::AlterConfigs, configs::alter),
     Api::new(ApiKey::IncrementalAlterConfigs, configs::alter_incrementally),
@@ -104,7 +104,8 @@ type Translate = fn(&Struct, &mut Context<'_>) -> Result<Translation, Refusal>;
 /// Builds the fields of a response from the broker's responses. `None` means that no response is sent.
 pub(crate) type Respond = Box<dyn FnOnce(Vec<Response>, &mut Context<'_>) -> Result<Option<Struct>, Refusal>>;
 
-/// The requests that one request frame stands for, and how their responses become one response.
+/// A translated client request: the requests for the simulated broker, and the function that combines their responses
+/// into the client's response.
 pub(crate) struct Translation {
     pub requests: Vec<Request>,
     pub respond: Respond,
@@ -115,12 +116,12 @@ impl Api {
         Api { key, translate, oldest: None, oldest_translated: 0 }
     }
 
-    /// Offers the API from this version on, in every release.
+    /// Makes every release advertise the API from version `oldest` on.
     const fn offered_from(self, oldest: i16) -> Api {
         Api { oldest: Some(oldest), ..self }
     }
 
-    /// Leaves out the versions before this one.
+    /// Stops offering the API's versions before `oldest_translated`, which cannot be translated.
     const fn translated_from(self, oldest_translated: i16) -> Api {
         Api { oldest_translated, ..self }
     }
@@ -163,12 +164,12 @@ fn error_message(message: &str) -> String {
 }
 
 impl Translation {
-    /// A response that does not depend on the broker's state.
+    /// Creates a translation with a fixed response, which does not depend on the broker's state.
     fn immediate(response: Struct) -> Translation {
         Translation { requests: Vec::new(), respond: Box::new(|_, _| Ok(Some(response))) }
     }
 
-    /// One request, whose response has the type `R`.
+    /// Creates a translation that sends the broker one request, whose response has the type `R`.
     fn one<R: TryFrom<Response>>(
         request: impl Into<Request>,
         respond: impl FnOnce(R, &mut Context<'_>) -> Struct + 'static,
@@ -178,8 +179,8 @@ impl Translation {
         })
     }
 
-    /// One request that a KRaft broker forwards to the controller. The controller can reject the whole request, and the
-    /// forwarding can time out.
+    /// Creates a translation with one request that a KRaft broker forwards to the controller. `respond` gets an error
+    /// if the controller rejects the whole request or the forwarding times out.
     fn forwarded<R: TryFrom<Response, Error = Response>>(
         request: impl Into<Request>,
         respond: impl FnOnce(Result<R, ApiError>, &mut Context<'_>) -> Struct + 'static,
@@ -191,7 +192,7 @@ impl Translation {
         })
     }
 
-    /// Any number of requests, whose responses have the type `R`.
+    /// Creates a translation that sends the broker any number of requests, whose responses have the type `R`.
     fn many<R: TryFrom<Response>>(
         requests: Vec<Request>,
         respond: impl FnOnce(Vec<R>, &mut Context<'_>) -> Struct + 'static,

@@ -62,7 +62,8 @@ fn read_offsets(
 
 pub(super) fn commit(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let (requested, offsets) = read_offsets(&COMMIT, request, context)?;
-    // A retention time of -1 selects the broker's. With any other negative one, as with zero, the offsets have expired.
+    // A retention time of -1 selects the broker's default. Any other negative value counts as zero, so the offsets are
+    // already expired.
     let retention = Some(request.i64("RetentionTimeMs")).filter(|millis| *millis != -1);
     let commit = OffsetCommitRequest {
         group: request.str("GroupId"),

@@ -29,9 +29,9 @@ use std::collections::BTreeMap;
 /// The field names in the requests of ListPartitionReassignments and DescribeProducers.
 const INDEXES: Layout = Layout { partitions: "PartitionIndexes", ..TOPICS };
 
-/// The partitions that a request names, each with its content of the type `T`.
+/// The partitions that a request names. `T` is the request's data for one partition.
 struct Named<T> {
-    /// The partitions that are sent to the broker. If the request repeats a partition, the last content counts.
+    /// The partitions that are sent to the broker. If the request repeats a partition, its last entry is used.
     sent: BTreeMap<TopicPartition, T>,
     /// The partitions that cannot exist, each with its topic, its number and its error.
     refused: Vec<(TopicKey, i32, ApiError)>,
@@ -57,8 +57,8 @@ impl<T> Named<T> {
         named
     }
 
-    /// Returns the response field with the broker's `results` and the errors of the refused partitions. `fields` builds
-    /// the fields of one partition.
+    /// Builds the response's list of topics from the broker's `results` and the errors of the partitions that were not
+    /// sent to the broker. `fields` builds the fields of one partition.
     fn write<R, E: Into<ApiError>>(
         self,
         layout: &Layout,

@@ -20,13 +20,13 @@ pub(super) enum TopicKey {
 
 /// The names of the fields in which an API lists partitions.
 pub(super) struct Layout {
-    /// The array of topics.
+    /// The name of the field that holds the array of topics.
     pub topics: &'static str,
-    /// A topic's name.
+    /// The name of the field that holds a topic's name.
     pub name: &'static str,
-    /// A topic's array of partitions.
+    /// The name of the field that holds a topic's array of partitions.
     pub partitions: &'static str,
-    /// A partition's number.
+    /// The name of the field that holds a partition's number.
     pub number: &'static str,
     /// The first version that identifies topics by id.
     pub has_ids: Option<i16>,
@@ -51,8 +51,8 @@ pub(super) struct Requested {
 }
 
 impl Requested {
-    /// Refuses the partition if a response has contained a newer id for its topic's name. This is for requests that
-    /// reach the broker with topic names only.
+    /// Rejects the partition with UNKNOWN_TOPIC_ID if a response has shown that its topic now has a newer id. The
+    /// broker cannot check the id in requests that reach it with topic names only.
     pub fn refuse_replaced_id(&mut self, context: &Context<'_>) {
         if let (Some(id), Ok(partition)) = (self.topic.id(), self.partition)
             && context.ids_of(partition.topic).last() != Some(&id)
@@ -72,7 +72,8 @@ impl TopicKey {
         if let TopicKey::Id(id) = self { Some(*id) } else { None }
     }
 
-    /// Returns the topic. Clients cannot use the metadata log, which is not a topic.
+    /// Returns the topic with this name or id. The metadata log is reported as an unknown topic, because clients cannot
+    /// use it.
     pub fn resolve(&self, context: &mut Context<'_>) -> Result<Topic, ErrorCode> {
         match self {
             TopicKey::Id(id) => context.topic_by_id(*id),

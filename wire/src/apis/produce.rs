@@ -1,7 +1,7 @@
 //! Produce: a client's record bytes become validated record sets.
 //!
-//! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the refusal
-//! appears in the story.
+//! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the
+//! rejection appears in the run's story (its readable event log).
 //!
 //! Left out: the error message of version 8, and its record errors other than a missing key (KIP-467); writes to
 //! internal topics with the `client.id` `__admin_client`.
@@ -58,7 +58,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let (mut requested, parsed): (Vec<_>, Vec<_>) = listed.into_iter().map(parse).unzip();
     if version >= 3 && release.is_in(CHECKS_BATCHES_WHEN_PARSING) && parsed.iter().any(Result::is_err) {
         return Err(Refusal::new(
-            "a partition of a Produce request does not have one batch that its version allows",
+            "each partition of a Produce request must have exactly one batch that is valid for the request version",
         ));
     }
     let transactional_id = request.nullable_str("TransactionalId");
@@ -79,7 +79,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     for (one, records) in requested.iter_mut().zip(parsed) {
         one.partition = request_error.map_or(one.partition, Err);
         let Ok(partition) = one.partition else { continue };
-        // The request to the broker has one id for each topic name, so a second id for that name is refused.
+        // The translated request can hold only one topic id per topic name, so a partition with a second id for the
+        // same name is rejected.
         if let Some(id) = one.topic.id()
             && *topic_ids.entry(partition.topic).or_insert(id) != id
         {
@@ -110,7 +111,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     Ok(Translation { requests: vec![produce.into()], respond: Box::new(respond) })
 }
 
-/// `sent` has the records, or their placeholder, for each partition of the broker's response.
+/// Builds the fields of a Produce response. For each partition in the broker's `response`, `sent` has the records that
+/// were sent, or the placeholder that replaced invalid records.
 fn respond(
     requested: Vec<Requested>,
     response: ProduceResponse,
@@ -169,8 +171,8 @@ fn as_sent(error: KafkaError, is_refused: bool, context: &Context<'_>) -> KafkaE
         KafkaError::KafkaStorageError if version <= 3 && release.is_in(HIDES_STORAGE_ERROR) => {
             KafkaError::NotLeaderOrFollower
         }
-        // For a record without a key, the simulated broker returns the error that an old Java producer reports for the
-        // code INVALID_RECORD, which it does not know. Kafka sends that code in every version.
+        // For a record without a key, the simulated broker returns UNKNOWN_SERVER_ERROR before Produce v8, because that
+        // is how an old Java producer reports INVALID_RECORD. On the wire, Kafka sends INVALID_RECORD in every version.
         KafkaError::UnknownServerError if !is_refused && version < 8 && release.is_in(HAS_INVALID_RECORD) => {
             KafkaError::InvalidRecord
         }

@@ -93,7 +93,7 @@ fn produce(acks: i16, id: TopicId, partition: i32, records: Bytes) -> Struct {
     fields! { Acks: acks, TopicData: vec![fields! { Name: "t", TopicId: id, PartitionData: partitions }] }
 }
 
-/// Returns a broker that rejects placeholders, and otherwise responds to Produce with `result`.
+/// Returns a mock broker that responds to Produce with `result`. A placeholder for invalid records gets its own error.
 fn appending(result: Result<Offset, KafkaError>) -> impl Fn(Request) -> Response {
     move |request| {
         let Request::Produce(request) = request else { panic!("{request:?}") };

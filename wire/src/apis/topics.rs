@@ -37,11 +37,11 @@ const HAS_DELETION_DISABLED: i16 = 3;
 const NULL_SETTING: &[(Release, KafkaError)] =
     &[(Release::FIRST, KafkaError::InvalidRequest), (Release::new(3, 3, 0), KafkaError::InvalidConfig)];
 
-/// The entries of a request, by the key that identifies them in the response. Each has the key under which it is sent
-/// to the broker, or the error for which it is not sent.
+/// The topic entries of a request. `K` identifies a topic in the client's response. The value is the topic's key `S` in
+/// the request to the broker, or the error that prevents sending the topic.
 type Entries<K, S> = BTreeMap<K, Result<S, ApiError>>;
 
-/// Translates each entry with `translate`, and rejects the keys that occur more than once.
+/// Translates each topic entry of a request with `translate`. A topic that occurs more than once gets an error.
 fn entries<K: Ord, T, S>(
     all: impl Iterator<Item = (K, T)>,
     mut translate: impl FnMut(&K, T) -> Result<S, ApiError>,
@@ -58,7 +58,8 @@ fn entries<K: Ord, T, S>(
     unique.into_iter().map(translated).collect()
 }
 
-/// Returns the result of each entry: its own error, the error of the whole request, or the broker's result for it.
+/// Returns the result for each topic of a request: the error from its translation, else the error of the whole request,
+/// else the broker's result for the topic.
 fn results<K, S: Ord, R>(
     entries: Entries<K, S>,
     mut response: Result<BTreeMap<S, Result<R, ApiError>>, ApiError>,
@@ -90,7 +91,8 @@ fn check_memory(context: &Context<'_>) -> Result<(), ApiError> {
     if context.is_memory_full() { Err(ApiError::new(KafkaError::PolicyViolation, message)) } else { Ok(()) }
 }
 
-/// Returns the topic that a request wants to change. No topic exists under a name that cannot be used.
+/// Returns the topic that a request wants to change. A name that is illegal or exceeds the limit on topic names gets
+/// UNKNOWN_TOPIC_OR_PARTITION, because no such topic can exist.
 fn existing_topic(name: &str, context: &mut Context<'_>) -> Result<Topic, ApiError> {
     context.topic(name).map_err(|_| KafkaError::UnknownTopicOrPartition.into())
 }

@@ -52,7 +52,8 @@ pub(super) fn init_producer_id(request: &Struct, context: &mut Context<'_>) -> R
     if transactional_id.is_some() && context.is_memory_full() {
         return refused(COORDINATOR_IS_FULL);
     }
-    // A negative timeout becomes zero, which the coordinator also rejects. Without a transactional id it is ignored.
+    // A negative transaction timeout becomes zero, which the coordinator also rejects. The timeout is ignored if there
+    // is no transactional id.
     let timeout = Micros::from_millis(request.i32("TransactionTimeoutMs").into());
     let init = InitProducerIdRequest { transactional_id, timeout, producer };
     Ok(Translation::one(init, |response: InitProducerIdResponse, _| producer_response(response.producer)))
@@ -73,7 +74,7 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
     let (mut requests, mut transactions) = (Vec::new(), Vec::new());
     for entry in entries {
         let mut requested = TOPICS.read_numbers(entry, context)?;
-        // Only a broker may add an internal topic, and it adds only the offsets topic.
+        // A producer may not add an internal topic to a transaction. A broker may add only `__consumer_offsets`.
         let is_forbidden = |name: &str| is_internal(name) && (is_of_producer || name != OFFSETS_TOPIC);
         for one in &mut requested {
             if one.partition.is_ok_and(|partition| is_forbidden(partition.topic.name())) {

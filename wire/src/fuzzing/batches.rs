@@ -64,7 +64,7 @@ pub(super) fn generate(random: &mut Random, version: i16, producer: &Producer, d
 }
 
 fn record(random: &mut Random, now: Timestamp, defects: usize) -> (Timestamp, ProducerRecord) {
-    // Half of the range, so that the difference between two timestamps fits in a batch.
+    // An extreme timestamp is halved, so that the timestamp deltas within a batch do not overflow.
     let timestamp = if random.one_in(defects) { random.extreme_int(8, now.0) / 2 } else { now.0 };
     let mut bytes = |most| (!random.one_in(12)).then(|| Bytes::from(random.bytes(most)));
     let (key, value, header) = (bytes(1), bytes(40), bytes(4));

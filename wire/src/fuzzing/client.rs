@@ -8,7 +8,8 @@ use kafka::messages::ApiKey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The topics that clients use. A cluster should begin with the first one, with two partitions.
+/// The topics that the fuzzer's clients use. The cluster under test should start with the first topic, with two
+/// partitions.
 pub const TOPICS: [&str; 3] = ["orders", "payments", "a.b"];
 
 #[derive(Clone, Debug)]
@@ -30,7 +31,7 @@ pub(super) struct Client {
     pub sequences: BTreeMap<(&'static str, i32), i32>,
     /// The id and the next epoch of the fetch session.
     pub session: (i32, i32),
-    /// The request that would follow the last response.
+    /// The API that a real client would call next, given the last response.
     pub next: Option<ApiKey>,
 }
 
@@ -58,8 +59,8 @@ impl Client {
         self.sequences.get(&(self.topic, self.partition)).copied().unwrap_or(0)
     }
 
-    /// Returns the group, transactional id or partition whose broker must receive a request. The empty string stands
-    /// for the controller.
+    /// Returns the group, transactional id or partition whose coordinator or leader must receive a request of `api`.
+    /// The empty string stands for the controller.
     pub fn resource(&self, api: ApiKey) -> String {
         use ApiKey::*;
         match api {
@@ -75,7 +76,7 @@ impl Client {
         }
     }
 
-    /// Learns from a response without an error.
+    /// Updates the client's state from a successful response, and chooses the API to call next.
     pub fn on_success(&mut self, random: &mut Random, api: ApiKey, response: &Struct) {
         use ApiKey::*;
         let following: &[ApiKey] = match api {

@@ -50,7 +50,7 @@ pub struct Frame {
     pub broker: BrokerId,
     /// The frame without its size.
     pub bytes: Bytes,
-    /// The API of the frame before its bytes were changed.
+    /// The API for which the frame was generated. Corrupting the frame's bytes may have changed the key in its header.
     pub api: ApiKey,
     client: usize,
     fields: Struct,
@@ -94,7 +94,8 @@ impl Generator {
     /// Returns the next frame. `now` is the date on the brokers' clocks.
     pub fn frame(&mut self, now: Timestamp) -> Frame {
         let index = self.random.below(CLIENTS);
-        // A copy of a client soon has an old generation or epoch.
+        // Occasionally replace a client with a new one, or with a copy of another client. A copy soon has a stale
+        // generation or epoch.
         match self.random.below(200) {
             0 => self.clients[index] = Client::new(&mut self.random),
             1 => self.clients[index] = self.random.pick(&self.clients),
@@ -139,7 +140,7 @@ impl Generator {
         };
         let known = self.offered.iter().find(|(api, _)| Some(*api) == wanted).cloned();
         let (api, versions) = known.unwrap_or_else(|| self.random.pick(&self.offered));
-        // Topics must live long enough to get records.
+        // Skip most DeleteTopics requests, so that topics exist long enough to get records.
         if api == DeleteTopics && !self.random.one_in(4) {
             return self.choose_api(client);
         }
@@ -159,7 +160,8 @@ impl Generator {
         assert_eq!(bytes.get_u32() as usize, bytes.len(), "the size of a response");
         assert_eq!(bytes.split_to(4), frame.bytes[4..8], "the correlation id");
         let (key, version) = frame.key_and_version().expect("an answered frame has a header");
-        // The response header of ApiVersions has no tagged fields, and its body can have another version.
+        // Read only the error code of an ApiVersions response: its header has no tagged fields, and its body can have a
+        // different version than the request.
         if key == ApiKey::ApiVersions.key() {
             return bytes.get_i16();
         }

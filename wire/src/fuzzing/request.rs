@@ -15,15 +15,16 @@ const SETTING_VALUES: &str = "0 1 1 2 -1 14 100 1000 1000 60000 1048576 21474836
     -9223372036854775808 0.5 1e308 NaN true false compact compact,delete delete , gzip lz4 snappy zstd uncompressed \
     LogAppendTime * 0:1,1:0 0.10.0 0.9.0 2.8";
 
-/// The generation of one request.
+/// The state for generating the fields of one random request.
 pub(super) struct Request<'a> {
     pub generator: &'a mut Generator,
-    /// A copy of the client. Further elements of an array change its partition, group or member.
+    /// A copy of the sending client's state. Its partition, group or member is changed for each array element after the
+    /// first.
     pub client: Client,
     pub api: ApiKey,
     pub version: i16,
     pub now: Timestamp,
-    /// One in this many fields gets an extreme value. 0 means none.
+    /// On average, one field in `defects` gets an extreme value. If `defects` is 0, no field does.
     pub defects: usize,
     /// The kind of resource whose settings the request names.
     pub settings_of: ConfigKind,
@@ -65,7 +66,7 @@ impl Request<'_> {
         }
     }
 
-    /// Returns the elements of an array. The first is about the client's own partition, group or member.
+    /// Generates the elements of an array field. The first element names the client's own partition, group or member.
     fn elements<T: Clone>(
         &mut self,
         field: &Field,
@@ -96,7 +97,7 @@ impl Request<'_> {
         all
     }
 
-    /// Chooses what a further element of an array is about.
+    /// Changes the partition, group, member or other value that the next element of `array` will name.
     fn choose_other(&mut self, array: &str, index: usize) {
         match array {
             "Assignments" if self.api == ApiKey::SyncGroup => {

@@ -403,7 +403,7 @@ impl KRaftControl {
         while let Some((client, request)) = self.forwarded.pop_expired(env.now) {
             match client {
                 Some(reply_to) if request.is_from_real_client() => env.reply(reply_to, timed_out(&request)),
-                // A simulated admin tool retries after a disconnect.
+                // A simulated admin tool gets a disconnect instead of an error response, and then retries.
                 Some(reply_to) => env.push(Effect::HangUp { connection: reply_to.connection }),
                 None => {}
             }

@@ -65,7 +65,8 @@ pub(in crate::broker) struct ZooKeeperControl {
     to_controller: ToController,
     configs: Arc<TopicConfigs>,
     dynamic_defaults: DynamicDefaults,
-    /// The config requests of admin clients, by the ZooKeeper operations that they wait for.
+    /// The pending requests that describe or alter configs, keyed by the ticket of the ZooKeeper operations that each
+    /// one waits for.
     config_requests: BTreeMap<Ticket, ConfigRequest>,
     lifecycle: Lifecycle,
     requests: Control,

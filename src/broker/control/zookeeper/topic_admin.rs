@@ -56,15 +56,15 @@ pub(super) struct TopicAdmin {
     waiting: Vec<(Time, Operation)>,
 }
 
-/// One request.
+/// A request in progress that creates topics, deletes topics or adds partitions.
 #[derive(Clone, Debug)]
 struct Operation {
     reply_to: ReplyTo,
     timeout: Micros,
     validate_only: bool,
-    /// The response. A topic's result in it is a success until its change fails.
+    /// The response to send. Each topic's result starts as a success, and becomes an error if the topic's change fails.
     response: Reply,
-    /// The changes that are not written to ZooKeeper yet.
+    /// The topic changes that are not written to ZooKeeper yet.
     unwritten: VecDeque<(Topic, Change)>,
     /// The changes that the metadata cache does not show yet: each topic with its new number of partitions, which is
     /// zero for a deletion.
@@ -79,7 +79,7 @@ enum Reply {
     DeleteTopics(CompleteDeleteTopicsResponse),
 }
 
-/// The change to one topic. The number is the topic's number of partitions after the change.
+/// The change to one topic. The `i32` is the topic's partition count after the change.
 #[derive(Clone, Debug)]
 enum Change {
     Create(CreateTopic, i32),
@@ -91,7 +91,8 @@ impl Reply {
     fn fail(&mut self, topic: Topic, error: ApiError) {
         match self {
             Reply::Metadata(response) => {
-                // A topic that exists by now only needs more time to get its leaders.
+                // If the topic already exists or its creation timed out, it only needs more time to get leaders, so the
+                // Metadata response has LEADER_NOT_AVAILABLE.
                 let pending = [KafkaError::TopicAlreadyExists, KafkaError::RequestTimedOut];
                 let error = match error.code.known() {
                     Some(error) if !pending.contains(&error) => error,
@@ -114,8 +115,8 @@ impl Reply {
 }
 
 impl Change {
-    /// Handles the results of the change's last ZooKeeper operations. `outcome` is empty at the start. `existing` is
-    /// the number of partitions in the cluster.
+    /// Runs the next step of this topic change. `outcome` has the results of the previous ZooKeeper operations, and is
+    /// empty for the first step. `existing` is the number of partitions in the cluster.
     fn proceed(
         &mut self,
         topic: Topic,
@@ -157,7 +158,7 @@ impl Operation {
         Operation { reply_to, timeout, validate_only: false, response, unwritten, unpublished }
     }
 
-    /// Adds the creation of a topic, and returns the result that it has if it succeeds.
+    /// Queues the creation of a topic. Returns the result to report if the creation succeeds.
     fn create(&mut self, topic: Topic, new: NewTopic, data: &DataPlane) -> Result<CreatedTopic, ApiError> {
         if data.replicas.metadata.partitions_of(topic).is_some() {
             return Err(ApiError::new(
@@ -207,7 +208,7 @@ fn is_published(cache: &MetadataCache, topic: Topic, partitions: i32) -> bool {
 }
 
 impl TopicAdmin {
-    /// Returns whether this ticket belongs to a topic request.
+    /// Returns whether a topic request waits for the ZooKeeper operations that `ticket` identifies.
     pub fn awaits(&self, ticket: Ticket) -> bool {
         self.ticket == Some(ticket)
     }
@@ -341,11 +342,12 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Continues the topic requests until one of them waits for ZooKeeper. `outcome` holds the results for the change
-    /// in progress, and is empty if there is none.
+    /// Writes the queued topic changes to ZooKeeper, until one has to wait for a response. `outcome` has ZooKeeper's
+    /// results for the change in progress, and is empty if no change is in progress.
     pub(super) fn write_topics(&mut self, mut outcome: Outcome, data: &DataPlane, env: &mut Env<'_>) {
         let (admin, cache) = (&mut self.topic_admin, &data.replicas.metadata);
-        // The controller reads a new topic from ZooKeeper before any metadata cache receives it.
+        // The controller's partition count can be ahead of the cache's, because the controller reads a new topic from
+        // ZooKeeper before any metadata cache receives it.
         let existing = cache.partition_count().max(self.controller.partition_count());
         admin.ticket = None;
         while let Some(mut operation) = admin.writing.pop_front() {
