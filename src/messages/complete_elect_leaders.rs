@@ -22,7 +22,7 @@ pub struct CompleteElectLeadersRequest {
 }
 
 /// The response to a [`CompleteElectLeadersRequest`].
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct CompleteElectLeadersResponse {
     /// The result of each election. If the request was for all partitions, those that needed no election are omitted.

@@ -22,6 +22,8 @@ use super::transactions::{End, TransactionKey};
 use super::{Checks, Context, Finding};
 use crate::world::facts::EventId;
 use crate::world::nodes::Nodes;
+use kafka::command::OperatorError;
+use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, CallId, ConnectionId, NodeId, ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::list_offsets::OffsetQuery;
@@ -109,6 +111,8 @@ enum Asks {
     TransactionalId(Arc<str>),
     TransactionOffsets(TransactionKey, Arc<str>),
     TransactionEnd(ProducerIdAndEpoch, TransactionKey),
+    /// An operator asks for unclean elections in these partitions. `None` stands for all partitions.
+    UncleanElections(Vec<Option<TopicPartition>>),
 }
 
 impl Checks {
@@ -164,12 +168,12 @@ impl Checks {
                 Some(Asks::TransactionEnd(end.producer, key))
             }
             Request::CompleteElectLeaders(elect) if elect.unclean => {
-                let unclean_requests = &mut self.history.unclean_requests;
-                match &elect.partitions {
-                    Some(partitions) => unclean_requests.extend(partitions.iter().copied().map(Some)),
-                    None => _ = unclean_requests.insert(None),
-                }
-                None
+                let partitions = match &elect.partitions {
+                    Some(partitions) => partitions.iter().copied().map(Some).collect(),
+                    None => vec![None],
+                };
+                self.history.on_unclean_request(&partitions);
+                Some(Asks::UncleanElections(partitions))
             }
             Request::DeleteGroups(delete) => {
                 transactions.on_plain_offsets(&delete.group);
@@ -211,6 +215,15 @@ impl Checks {
                     (self.ledger.transactions.on_end_response(producer, key), &mut self.external.counts);
                 counts.committed_transactions += u64::from(end == Some(End::Committed));
                 counts.aborted_transactions += u64::from(end == Some(End::Aborted));
+            }
+            (Asks::UncleanElections(partitions), Response::CompleteElectLeaders(elected)) => {
+                // After these errors, the controller may still hold the election.
+                let is_pending = |refusal: &OperatorError| {
+                    matches!(refusal.error, KafkaError::RequestTimedOut | KafkaError::NotController)
+                };
+                if !elected.partitions.iter().any(|(_, result)| result.as_ref().is_err_and(is_pending)) {
+                    self.history.on_unclean_request_done(&partitions);
+                }
             }
             _ => {}
         }

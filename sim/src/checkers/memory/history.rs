@@ -75,8 +75,9 @@ pub struct History {
     /// The names of all topics that an operator has asked to delete during the run. In KRaft mode, each name maps to
     /// the id of the most recent topic with that name.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
-    /// The partitions for which an external client has requested an unclean election. `None` stands for all partitions.
-    pub(in crate::checkers) unclean_requests: BTreeSet<Option<TopicPartition>>,
+    /// The partitions for which an external client has requested an unclean election that may still happen. `None`
+    /// stands for all partitions. Each entry has the number of such requests.
+    unclean_requests: BTreeMap<Option<TopicPartition>, u64>,
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
@@ -178,6 +179,25 @@ impl History {
         gone
     }
 
+    /// Observes an external client's request for unclean elections. `None` stands for all partitions.
+    pub(in crate::checkers) fn on_unclean_request(&mut self, partitions: &[Option<TopicPartition>]) {
+        for partition in partitions {
+            *self.unclean_requests.entry(*partition).or_default() += 1;
+        }
+    }
+
+    /// Observes that the controller has finished a request for unclean elections, which then permits no further ones.
+    pub(in crate::checkers) fn on_unclean_request_done(&mut self, partitions: &[Option<TopicPartition>]) {
+        for partition in partitions {
+            self.unclean_requests.entry(*partition).and_modify(|requests| *requests -= 1);
+        }
+        self.unclean_requests.retain(|_, requests| *requests > 0);
+    }
+
+    pub(in crate::checkers) fn is_unclean_election_requested(&self, partition: TopicPartition) -> bool {
+        [None, Some(partition)].iter().any(|of| self.unclean_requests.contains_key(of))
+    }
+
     /// Reads the partitions' leaders, ISRs and replica assignments from ZooKeeper or the KRaft metadata. Returns a
     /// `StateChange` for each partition that has changed since the previous call.
     ///
@@ -224,8 +244,8 @@ impl History {
                     || old.isr.contains(&state.leader)
             });
             // Data loss after an unclean election is expected only if the operator allowed such elections.
-            let is_requested = || [None, Some(partition)].iter().any(|of| self.unclean_requests.contains(of));
-            let declared = !clean && (is_requested() || may_be_unclean(partition, nodes));
+            let declared =
+                !clean && (self.is_unclean_election_requested(partition) || may_be_unclean(partition, nodes));
             let ghost = self.ghost_mut(partition);
             if declared {
                 ghost.unclean = Some(state.leader_epoch);

@@ -5,8 +5,11 @@ use super::*;
 use crate::checkers::external::{ApplicationAccount, Exchange, Judgement, RecordId};
 use crate::checkers::groups_seen::GroupsSeen;
 use crate::checkers::log_life::{Removal, RemovalCause};
+use kafka::command::OperatorError;
+use kafka::error::KafkaError;
 use kafka::ids::{CallId, ConnectionId};
 use kafka::log::records::ControlRecord;
+use kafka::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
 use kafka::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use kafka::messages::fetch::{
     AbortedTransaction, FetchRequest, FetchResponse, FetchedPartition, IsolationLevel,
@@ -528,4 +531,25 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
     wire.report(r#"{"acknowledged": ["a", "c", "d", "lost"]}"#);
     let lost: Vec<Box<str>> = wire.account().lost.into_iter().map(|loss| loss.id).collect();
     assert_eq!((texts(&lost), wire.audit().lost().count()), (vec!["lost"], 1));
+}
+
+#[test]
+fn a_request_permits_unclean_elections_only_until_the_controller_has_finished_it() {
+    for partitions in [None, Some(vec![partition()])] {
+        for (error, is_pending) in
+            [(KafkaError::ElectionNotNeeded, false), (KafkaError::RequestTimedOut, true)]
+        {
+            let mut wire = Wire::new();
+            let call = wire.ask(CompleteElectLeadersRequest::new(partitions.clone(), true).into());
+            assert!(wire.checks.history.is_unclean_election_requested(partition()));
+            let mut response = CompleteElectLeadersResponse::default();
+            response.partitions.push((partition(), Err(OperatorError { error, message: String::new() })));
+            wire.answer(call, response.into());
+            assert_eq!(
+                wire.checks.history.is_unclean_election_requested(partition()),
+                is_pending,
+                "{error:?}"
+            );
+        }
+    }
 }
