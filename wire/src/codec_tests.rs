@@ -177,3 +177,12 @@ fn kafka_protocol_reads_random_messages_and_writes_the_same_bytes() {
         }
     }
 }
+
+#[test]
+fn errors_are_found_in_nested_structs_and_under_every_name() {
+    let partitions = vec![fields! { PartitionErrorCode: 48 }, fields! { PartitionErrorCode: 0 }];
+    let mut found = Vec::new();
+    fields! { ErrorCode: 16, Index: 3, Results: partitions }
+        .error_codes(&mut |error| found.push(error.code()));
+    assert_eq!(found, [16, 48]);
+}

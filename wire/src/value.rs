@@ -61,11 +61,13 @@ impl Struct {
         self
     }
 
-    /// Calls `found` for each field `ErrorCode` that has an error, in this struct and in those within it.
+    /// Calls `found` for each error in this struct and in those within it. The names of error fields end in `ErrorCode`.
     pub fn error_codes(&self, found: &mut impl FnMut(ErrorCode)) {
         for (name, value) in &self.0 {
             match value {
-                Value::Int(code) if *code != 0 && *name == "ErrorCode" => found(ErrorCode::of(*code as i16)),
+                Value::Int(code) if *code != 0 && name.ends_with("ErrorCode") => {
+                    found(ErrorCode::of(*code as i16))
+                }
                 Value::Structs(all) => all.iter().for_each(|one| one.error_codes(found)),
                 Value::Struct(one) => one.error_codes(found),
                 _ => {}
