@@ -289,6 +289,8 @@ further_codes! {
     UNSUPPORTED_ENDPOINT_TYPE = 115;
     /// The pattern in the request is not a valid regular expression.
     INVALID_REGULAR_EXPRESSION = 128;
+    /// The client's metadata is out of date, and the client must connect to its bootstrap servers again.
+    REBOOTSTRAP_REQUIRED = 129;
 }
 
 impl ErrorCode {

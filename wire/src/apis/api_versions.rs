@@ -4,20 +4,38 @@ use super::{Translation, offered};
 use crate::Refusal;
 use crate::context::Context;
 use crate::value::Struct;
-use kafka::error::KafkaError;
+use kafka::error::{ErrorCode, KafkaError};
+use kafka::log::meta_properties::CLUSTER_ID;
 use kafka::messages::ApiKey;
 use kafka::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use std::ops::RangeInclusive;
 
 /// The first version in which a supported feature can have the minimum level 0 (KAFKA-17492).
 const HAS_LEVEL_ZERO: i16 = 4;
+/// The first version in which a client can name the cluster and the broker that it expects to be connected to.
+const NAMES_BROKER: i16 = 5;
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let names = ["ClientSoftwareName", "ClientSoftwareVersion"].map(|name| request.str(name));
     if context.version >= 3 && !names.iter().all(|name| is_software_name(name)) {
         return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::InvalidRequest }));
     }
+    if context.version >= NAMES_BROKER
+        && let Some(error) = check_expected_broker(request, context)
+    {
+        return Ok(Translation::immediate(fields! { ErrorCode: error }));
+    }
     Ok(Translation::one(ApiVersionsRequest::default(), respond))
+}
+
+/// Returns an error if a request names only one of the cluster id and the node id, or names another broker.
+fn check_expected_broker(request: &Struct, context: &Context<'_>) -> Option<ErrorCode> {
+    match (request.is_null("ClusterId"), request.i32("NodeId")) {
+        (true, -1) => None,
+        (true, _) | (false, -1) => Some(KafkaError::InvalidRequest.into()),
+        (false, node) => (&*request.str("ClusterId") != CLUSTER_ID || node != context.broker.0)
+            .then_some(ErrorCode::REBOOTSTRAP_REQUIRED),
+    }
 }
 
 /// The response to a version that is too new. It is written in version 0, which every client can read.

@@ -1,4 +1,4 @@
-//! Tests the translation of Produce, Fetch, ListOffsets and OffsetForLeaderEpoch, in every version.
+//! Tests the translation of ApiVersions, Produce, Fetch, ListOffsets and OffsetForLeaderEpoch, in every version.
 
 use super::{Translation, offered};
 use crate::Refusal;
@@ -13,7 +13,9 @@ use kafka::era::Release;
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::batch::{MessageFormat, RecordBatch, RecordSet};
+use kafka::log::meta_properties::CLUSTER_ID;
 use kafka::log::records;
+use kafka::messages::api_versions::ApiVersionsResponse;
 use kafka::messages::fetch::{CurrentLeader, FetchMetadata, FetchResponse, FetchedPartition};
 use kafka::messages::list_offsets::{ListOffsetsResponse, OffsetQuery};
 use kafka::messages::offsets_for_leader_epoch::{EpochEndOffset, OffsetsForLeaderEpochResponse};
@@ -36,6 +38,7 @@ impl Client {
         let origin = Origin { broker: BrokerId(1), release, version, client_id: "c".into() };
         let mut client = Client { api, origin, cluster: Cluster::default() };
         client.cluster.addresses.insert(BrokerId(2), ("host".into(), 9092));
+        client.context().learn_rack(BrokerId(2), Some("east".into()));
         client.context().learn_topic_id(Topic::new("t"), ID);
         client.context().learn_partition_count(ID, 1);
         client
@@ -121,8 +124,9 @@ fn produce_works_in_every_version_and_names_the_new_leader() {
             |result| client.call(produce(-1, ID, 0, bytes.clone()), appending(result)).unwrap().unwrap();
         assert_eq!(produced(&call(Ok(Offset(8)))), (0, 8), "v{version}");
         let moved = call(Err(KafkaError::NotLeaderOrFollower));
-        let ports: Vec<i32> = moved.structs("NodeEndpoints").iter().map(|node| node.i32("Port")).collect();
-        assert_eq!((produced(&moved), ports), ((6, -1), if version < 10 { vec![] } else { vec![9092] }));
+        let leaders = moved.structs("NodeEndpoints").iter().map(|node| (node.i32("Port"), node.str("Rack")));
+        let expected = if version < 10 { vec![] } else { vec![(9092, "east".into())] };
+        assert_eq!((produced(&moved), leaders.collect()), ((6, -1), expected));
     }
 }
 
@@ -322,5 +326,19 @@ fn offset_for_leader_epoch_keeps_the_order_of_partitions_in_every_version() {
         let response = client.call(fields! { Topics: vec![topic] }, broker).unwrap().unwrap();
         let partitions = response.structs("Topics")[0].structs("Partitions").iter();
         assert!(partitions.map(|it| (it.i16("ErrorCode"), it.i64("EndOffset"))).eq([(3, -1), (0, 7)]));
+    }
+}
+
+#[test]
+fn api_versions_checks_the_cluster_and_broker_that_the_client_expects() {
+    let mut client = Client::new(ApiKey::ApiVersions, "4.4", 5);
+    let (ours, other) = (Some(CLUSTER_ID), Some("other"));
+    for (cluster, node, error) in
+        [(None, -1, 0), (ours, 1, 0), (ours, 2, 129), (other, 1, 129), (ours, -1, 42), (None, 1, 42)]
+    {
+        let request =
+            fields! { ClientSoftwareName: "a", ClientSoftwareVersion: "1", ClusterId: cluster, NodeId: node };
+        let response = client.call(request, |_| ApiVersionsResponse::default().into()).unwrap().unwrap();
+        assert_eq!(response.i16("ErrorCode"), error, "{cluster:?} {node}");
     }
 }
