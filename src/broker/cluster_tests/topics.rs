@@ -19,6 +19,7 @@ use crate::node::Node;
 use crate::testing::network::Network;
 use crate::time::Micros;
 use KafkaError::*;
+use std::collections::BTreeSet;
 
 const TIMEOUT: Micros = Micros::from_millis(500);
 
@@ -231,6 +232,16 @@ fn a_fenced_broker_is_listed_on_request_and_its_replicas_are_offline() {
         let response: DescribeClusterResponse = client.ask(DescribeClusterRequest { include_fenced_brokers });
         assert_eq!(response.brokers.iter().map(|broker| broker.is_fenced).collect::<Vec<_>>(), expected);
     }
+}
+
+#[test]
+fn with_kraft_metadata_names_a_random_live_broker_as_the_controller() {
+    let mut cluster = kraft::Cluster::new("4.3");
+    cluster.network.kill(3);
+    cluster.network.run(15_000);
+    let mut client = Client { network: &mut cluster.network, broker: 2 };
+    let named: BTreeSet<_> = (0..20).map(|_| client.metadata("t", false).metadata.controller).collect();
+    assert_eq!(named, [Some(BrokerId(1)), Some(BrokerId(2))].into());
 }
 
 #[test]

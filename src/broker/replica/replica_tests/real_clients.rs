@@ -78,6 +78,30 @@ fn waiting_requests_and_sessions_accept_any_partition_number() {
 }
 
 #[test]
+fn a_request_whose_topic_is_deleted_while_it_waits_stops_watching_the_partition() {
+    let mut broker = leader("3.9", &[1, 2]);
+    write(&mut broker, timed(&[1]));
+    broker.fetch(2, t(0), 1);
+    let wait = |broker: &mut Bench, partition| {
+        let produce = send(broker, Acks::All, vec![(partition, timed(&[1]).into())]);
+        let partitions = vec![(partition, Offset(1))];
+        [produce, broker.send(DeleteRecordsRequest { partitions, timeout: TIMEOUT }.into())]
+    };
+    let deleted = wait(&mut broker, t(0));
+    broker.manager.metadata = Default::default();
+    broker.manager.stop_replica(t(0), true, &mut broker.test.env());
+    assert!(deleted.iter().all(|number| broker.answer(*number).is_some()));
+    // The requests for another partition reuse the watchers of the completed requests.
+    broker.lead(t(1), 1, &[1, 2]);
+    send(&mut broker, Acks::Leader, vec![(t(1), timed(&[1]).into())]);
+    broker.fetch(2, t(1), 1);
+    wait(&mut broker, t(1));
+    let (produces, deletes) = (&broker.manager.produces, &broker.manager.deletes);
+    assert!(produces.is_watched(t(1)) && deletes.is_watched(t(1)));
+    assert!(!produces.is_watched(t(0)) && !deletes.is_watched(t(0)));
+}
+
+#[test]
 fn extreme_sequence_numbers_timestamps_and_offsets_do_not_overflow() {
     let mut broker = leader("3.9", &[1]);
     let wrapping = records::numbered(&timed(&[i64::MIN, i64::MAX, 0]), (i64::MAX, i16::MAX), i32::MAX);
