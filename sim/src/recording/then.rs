@@ -233,7 +233,7 @@ fn partition(name: &str, at: &At<'_>, topic: Option<Topic>) -> Result<TopicParti
     if let Ok(partition) = name.parse() {
         let topic = topic.ok_or_else(|| {
             at.bad(format!(
-                "cannot tell which topic partition {name} belongs to: the recording has not created a topic yet"
+                "partition {name} has no topic: no earlier step of the recording file creates one"
             ))
         })?;
         return Ok(TopicPartition { topic, partition });

@@ -38,9 +38,9 @@ const MOST_WITH_FIX: usize = 6;
 /// The minimum number of rounds in the test of a candidate fix. Each of these first rounds tries every kind of
 /// [`Timing`], both with and without the fix.
 const LEAST_ROUNDS: u64 = 3;
-/// The minimum number of rerun pairs with [`Timing::Delays`] for a candidate fix that has an effect during cluster
-/// startup. Such a fix needs more testing, because it can shift all later events for every seed. That shift can hide a
-/// failure without fixing it.
+/// A candidate fix that acts during cluster startup can shift all later events, and so hide a failure without fixing
+/// it. Such a fix is tested in at least this many pairs of reruns with random delays ([`Timing::Delays`]): one rerun
+/// with the fix, and one without it.
 const LEAST_DELAYS: u64 = 8;
 /// The number of rounds of reruns after which the test of a candidate fix may give up. The test gives up if the reruns
 /// reproduce the failure too rarely to confirm the fix.

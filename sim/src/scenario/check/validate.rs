@@ -364,15 +364,14 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
                 None => produced(names, value, &path)?,
                 Some(_) if !names.sends_nameless => {
                     let problem = Problem::new(format!(
-                        "`loses` expects `{batch_count}` to be lost. A batch count applies only to records \
-                         with generated values, and no step produces any",
+                        "`loses` expects `{batch_count}` to be lost, but every record in this scenario has its own \
+                         value. List the values of the lost records instead",
                         batch_count = value
                     ));
                     return Err((
                         path,
                         problem.help(
-                            "to produce records with generated values, use a `workload` step, or a \
-                                 `produce` step with `count`",
+                            "batches are counted only for a `workload` step, or a `produce` step with `count`",
                         ),
                     ));
                 }
