@@ -7,7 +7,7 @@ use super::out::Out;
 use crate::builtin;
 use crate::explore::profile::Profile;
 use crate::scenario::eras;
-use crate::scenario::given::Given;
+use crate::scenario::given::{self, Given};
 use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{first_era, seed_of};
@@ -27,6 +27,10 @@ use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+
+/// The help for a `--set` argument that would apply to nothing.
+const ONLY_BROKERS: &str = "`--set` does not reach real clients or later topics. Use the brokers' name of a topic \
+    setting, such as `log.retention.ms`, or name a broker, as in `broker-0.NAME`";
 
 /// The arguments of `trial serve`.
 #[derive(Args, Debug)]
@@ -138,7 +142,7 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
     let repeat = arguments.chaos.map(|profile| arguments.line_that_repeats(profile, &setup));
     let mut injected = 0;
     let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
-    let (mut clusters, mut is_ok) = (0, true);
+    let (mut clusters, mut is_ok, mut failed_before) = (0, true, None);
     let stopped = serve::serve(setup, &brokers, &options, &mut |event| match event {
         Event::Ready { bootstrap, control } => {
             out.text(&format!("bootstrap.servers={bootstrap}\ncontrol={control}\n"));
@@ -159,6 +163,7 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
                 return;
             }
             if is_reset {
+                failed_before.get_or_insert(clusters);
                 out.line(&format!("before reset {clusters}:"));
             }
             verdict.lines().iter().for_each(|line| out.line(line));
@@ -172,6 +177,9 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
         ),
         (Some(line), 1) => out.line(&format!("1 fault was injected; repeat it with: {line}")),
         (Some(line), _) => out.line(&format!("{injected} faults were injected; repeat them with: {line}")),
+    }
+    if let Some(reset) = failed_before {
+        out.line(&format!("FAILED: the verdict before reset {reset} is not ok"));
     }
     Ok(match stopped {
         Stopped::Signal if !options.command.is_empty() => Outcome::Interrupted,
@@ -232,6 +240,7 @@ impl Serve {
                 .iter()
                 .map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))),
         );
+        words.extend(self.record_id.iter().map(|id| format!("--record-id {}", quoted(&id.to_string()))));
         words.push(format!("--chaos {} --seed {}", profile.name(), setup.seed));
         words.join(" ")
     }
@@ -240,7 +249,8 @@ impl Serve {
     fn setup(&self, out: &Out) -> Result<(Setup, ValidScenario), Problem> {
         let asked = self.which.era.as_deref().map(eras::read).transpose()?;
         let scenario = match &self.file {
-            Some(file) => Source::read(&builtin::locate(file))?,
+            Some(file) => Source::read(&builtin::locate(file))
+                .map_err(|problem| problem.help("to run a command, put `--` before it"))?,
             None => default_scenario(self.brokers.unwrap_or(3), asked.as_ref()),
         };
         let as_written = validate_served(parse(Arc::clone(&scenario))?, asked.as_ref(), &[])?;
@@ -256,10 +266,26 @@ impl Serve {
             record_id: self.record_id.clone(),
         };
         let ready = setup.validate()?;
+        for (name, _) in &self.settings.set {
+            given::belongs_to_somebody(&ready.names, name, &setup.era)
+                .map_err(|problem| problem.help(ONLY_BROKERS))?;
+        }
         out.warnings(&ready.warnings());
+        out.warnings(too_many_replicas(&ready).as_slice());
         out.notes(&ready);
         Ok((setup, ready))
     }
+}
+
+/// Returns a warning if the cluster has too few brokers to create a topic with its default replication factor.
+fn too_many_replicas(ready: &ValidScenario) -> Option<String> {
+    let factor = &ready.scenario().cluster.settings.get("default.replication.factor")?.0;
+    (factor.parse::<usize>().ok()? > ready.names.brokers.len()).then(|| {
+        format!(
+            "warning: `default.replication.factor={factor}` exceeds the number of brokers, so no topic can be \
+             created automatically"
+        )
+    })
 }
 
 /// Returns a cluster without topics.

@@ -125,7 +125,12 @@ impl Session {
             snapshot.is_ok_and(|snapshot| SessionFailure::of(&snapshot.result, asked).is_ok())
         };
         let last = clusters.len() - 1;
-        let index = self.selected.or_else(|| clusters[..last].iter().position(fails)).unwrap_or(last);
+        let has_failed_step = |cluster: &Recorded| {
+            cluster.journal.replay(&|_| ()).is_ok_and(|snapshot| !snapshot.result.not_reached.is_empty())
+        };
+        let first_failing =
+            || clusters.iter().position(fails).or_else(|| clusters.iter().position(has_failed_step));
+        let index = self.selected.or_else(|| (last > 0).then(first_failing)?).unwrap_or(last);
         if self.selected.is_none() && last > 0 {
             let (number, count) = (index + 1, clusters.len());
             out.error(&format!("note: this is cluster {number} of {count}; `--cluster N` selects another\n"));

@@ -10,6 +10,7 @@ mod access;
 pub(crate) mod chaos;
 mod connection;
 mod control;
+mod election;
 mod pace;
 mod ports;
 mod server;
@@ -143,6 +144,7 @@ pub(crate) fn serve(
         let faults = server.injected_faults();
         let end = server.finish();
         match &snapshot {
+            Ok(_) if matches!(end, Some(End::Command(Err(_)))) => {}
             Ok(snapshot) => {
                 tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))), faults })
             }

@@ -3,6 +3,7 @@
 
 use super::chaos::{Chaos, Ending};
 use super::control::{Answer, Call, Query};
+use super::election::ElectionWait;
 use super::pace::{Date, Pace, real_date};
 use super::view::Beginning;
 use super::{Message, Options};
@@ -72,6 +73,7 @@ pub(super) struct Server<'a> {
     end: Option<End>,
     beginning: Beginning,
     chaos: Option<Chaos<'a>>,
+    election_wait: ElectionWait,
 }
 
 impl<'a> Server<'a> {
@@ -104,6 +106,7 @@ impl<'a> Server<'a> {
             end: None,
             beginning: Beginning::new(setup),
             chaos: options.chaos.as_ref().map(Chaos::new),
+            election_wait: ElectionWait::default(),
         }
     }
 
@@ -162,9 +165,11 @@ impl<'a> Server<'a> {
     }
 
     /// Returns the next action after a stop or reset was requested. If `--chaos` has injected faults, the cluster
-    /// recovers before it ends.
+    /// recovers before it ends. Otherwise it only waits for outstanding elections.
     fn next_until_end(&mut self, due: Time) -> Next {
-        let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.injected > 0) else { return Next::End };
+        let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.injected > 0) else {
+            return self.election_wait.next(due, &mut self.last_list);
+        };
         match chaos.end(due, &mut self.last_list) {
             Ending::Continue(next) => return next,
             Ending::TimedOut(warning) => (self.notify)(Notice::Warning(warning)),
@@ -273,6 +278,7 @@ impl Outside for Server<'_> {
                 self.connections.retain(|_, open| accepts || open.is_used || open.broker != broker);
             }
             Output::StepsDone { id, outcome } => {
+                self.election_wait.on_list_done(id);
                 if let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.owns(id)) {
                     if let Some(warning) = chaos.on_list_done(id, outcome) {
                         (self.notify)(Notice::Warning(warning));
@@ -300,8 +306,11 @@ impl Outside for Server<'_> {
     }
 
     fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>) {
-        if let Some(chaos) = self.chaos.as_mut().filter(|_| self.end.is_some()) {
-            return chaos.inspect(run.world());
+        if self.end.is_some() {
+            return match self.chaos.as_mut().filter(|chaos| chaos.injected > 0) {
+                Some(chaos) => chaos.inspect(run.world()),
+                None => self.election_wait.inspect(ready, run),
+            };
         }
         let (query, caller) = self.query.take().expect("the server has asked to look at the session");
         let answer = match query {

@@ -1,10 +1,15 @@
 //! The failure of a session that `trial shrink` keeps and `trial why` explains.
 
+use crate::checkers::external::ApplicationLoss;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::RunResult;
 use crate::why::failure::Failure;
 use kafka::ids::TopicPartition;
+use std::collections::BTreeSet;
 use std::fmt;
+
+/// The property that an application violates if its group commits past a record that it has not processed.
+const AT_LEAST_ONCE: &str = "at-least-once";
 
 /// A violated property or a loss of records.
 #[derive(Clone, Debug)]
@@ -12,8 +17,9 @@ pub(crate) enum SessionFailure {
     /// A failure of the cluster, which a scenario can also produce. For a violated property, the second field is the
     /// partition of the first violation.
     Cluster(Failure, Option<TopicPartition>),
-    /// The user's application has lost the record with this id, according to its reports.
-    Application { id: Box<str>, cause: String },
+    /// The user's application has lost a record, according to its reports. The second field has the ids of all the
+    /// records that it has lost.
+    Application(ApplicationLoss, BTreeSet<Box<str>>),
 }
 
 impl SessionFailure {
@@ -24,15 +30,24 @@ impl SessionFailure {
     pub fn of(result: &RunResult, asked: Option<&Failure>) -> Result<SessionFailure, Problem> {
         let all = Failure::all(result);
         if let Some(failure) = all.iter().find(|failure| asked.is_none_or(|asked| asked == *failure)) {
+            let skipped = application_losses(result).find(|loss| loss.group.is_some());
+            if let Some(loss) = skipped.filter(|_| failure.name() == AT_LEAST_ONCE) {
+                return Ok(SessionFailure::of_application(loss, result));
+            }
             let first = result.violations.iter().find(|violation| violation.property == failure.name());
             return Ok(SessionFailure::Cluster(failure.clone(), first.map(|violation| violation.partition)));
         }
         let Some(asked) = asked else {
-            let lost = application_losses(result).next();
             let failure =
-                lost.map(|(id, cause)| SessionFailure::Application { id: id.into(), cause: cause.into() });
-            return failure.ok_or_else(|| {
-                Problem::new("this session does not fail: no property is violated and no record is lost")
+                application_losses(result).next().map(|loss| SessionFailure::of_application(loss, result));
+            return failure.ok_or_else(|| match result.not_reached.is_empty() {
+                true => {
+                    Problem::new("this session does not fail: no property is violated and no record is lost")
+                }
+                false => {
+                    Problem::new("only a step has failed: no property is violated and no record is lost")
+                        .help("`trial replay` names the step")
+                }
             });
         };
         let names: Vec<&str> = all.iter().map(Failure::name).collect();
@@ -44,6 +59,13 @@ impl SessionFailure {
         ))
     }
 
+    fn of_application(loss: &ApplicationLoss, result: &RunResult) -> SessionFailure {
+        SessionFailure::Application(
+            loss.clone(),
+            application_losses(result).map(|loss| loss.id.clone()).collect(),
+        )
+    }
+
     /// Returns whether another session has the same failure.
     pub fn is_in(&self, result: &RunResult) -> bool {
         match self {
@@ -52,8 +74,14 @@ impl SessionFailure {
                 .violations
                 .iter()
                 .any(|violation| violation.property == failure.name() && violation.partition == *partition),
-            SessionFailure::Application { id, cause } => {
-                application_losses(result).any(|lost| lost == (&**id, cause.as_str()))
+            // Without its producer, a session loses every reported record. That is not the same failure.
+            SessionFailure::Application(loss, all) => {
+                let is_same = |other: &ApplicationLoss| {
+                    (&other.id, &other.group) == (&loss.id, &loss.group)
+                        && (loss.group.is_some() || other.cause == loss.cause)
+                };
+                application_losses(result).any(is_same)
+                    && application_losses(result).all(|other| all.contains(&other.id))
             }
         }
     }
@@ -62,22 +90,21 @@ impl SessionFailure {
     pub fn name(&self) -> &'static str {
         match self {
             SessionFailure::Cluster(failure, _) => failure.name(),
-            SessionFailure::Application { .. } => "application-loss",
+            SessionFailure::Application(loss, _) if loss.group.is_some() => AT_LEAST_ONCE,
+            SessionFailure::Application(..) => "application-loss",
         }
     }
 }
 
-/// Returns the id of each record that the application has lost, with the cause.
-fn application_losses(result: &RunResult) -> impl Iterator<Item = (&str, &str)> {
-    let losses = result.audit.application.iter().flat_map(|account| &account.lost);
-    losses.map(|loss| (&*loss.id, loss.cause.as_str()))
+fn application_losses(result: &RunResult) -> impl Iterator<Item = &ApplicationLoss> {
+    result.audit.application.iter().flat_map(|account| &account.lost)
 }
 
 impl fmt::Display for SessionFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SessionFailure::Cluster(failure, _) => failure.fmt(f),
-            SessionFailure::Application { id, cause } => {
+            SessionFailure::Application(ApplicationLoss { id, cause, .. }, _) => {
                 write!(f, "the application has lost the record `{id}`: {cause}")
             }
         }

@@ -6,7 +6,7 @@ use super::{Input, Setup};
 use crate::scenario::eras;
 use crate::scenario::given::Given;
 use crate::scenario::problem::Problem;
-use crate::scenario::source::Source;
+use crate::scenario::source::{SESSION_MAGIC, Source};
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
@@ -15,9 +15,6 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
-
-/// The start of every session file. The format number and Trial's version follow on the same line.
-const MAGIC: &str = "trial-session ";
 
 /// The format that this version of Trial writes, and the newest that it reads.
 const FORMAT: u32 = 1;
@@ -141,7 +138,7 @@ impl StoredSetup {
 
 /// Returns the first line of a new session file.
 pub(super) fn first_line() -> String {
-    format!("{MAGIC}{FORMAT} {}\n", env!("CARGO_PKG_VERSION"))
+    format!("{SESSION_MAGIC}{FORMAT} {}\n", env!("CARGO_PKG_VERSION"))
 }
 
 fn checksum(bytes: &[u8]) -> u32 {
@@ -240,10 +237,10 @@ impl Entry {
 
 /// Returns whether `path` is a regular file that starts like a session file.
 pub(crate) fn is_session(path: &Path) -> bool {
-    let mut start = [0; MAGIC.len()];
+    let mut start = [0; SESSION_MAGIC.len()];
     path.is_file()
         && std::fs::File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
-        && start == MAGIC.as_bytes()
+        && start == SESSION_MAGIC.as_bytes()
 }
 
 impl SessionFile {
@@ -257,7 +254,7 @@ impl SessionFile {
             std::fs::read(path).map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))?;
         let (size, mut bytes) = (bytes.len(), Bytes::from(bytes));
         let (format, version) = take_first_line(&mut bytes).ok_or_else(|| {
-            Problem::new(format!("{name} is damaged: its first line is not `{MAGIC}FORMAT VERSION`"))
+            Problem::new(format!("{name} is damaged: its first line is not `{SESSION_MAGIC}FORMAT VERSION`"))
         })?;
         if format > FORMAT {
             return Err(Problem::new(format!(
@@ -311,6 +308,6 @@ impl SessionFile {
 fn take_first_line(bytes: &mut Bytes) -> Option<(u32, String)> {
     let line = bytes.split_to(bytes.iter().take(100).position(|byte| *byte == b'\n')? + 1);
     let (format, version) =
-        std::str::from_utf8(&line).ok()?.strip_prefix(MAGIC)?.trim_end().split_once(' ')?;
+        std::str::from_utf8(&line).ok()?.strip_prefix(SESSION_MAGIC)?.trim_end().split_once(' ')?;
     Some((format.parse().ok().filter(|format| *format > 0)?, version.to_owned()))
 }

@@ -52,6 +52,11 @@ fn leader_replica(world: &World, of: TopicPartition) -> Option<ReplicaView<'_>> 
     Look(world).replica(node, of).filter(|replica| replica.role == Role::Leader)
 }
 
+/// Returns whether any partition lacks a running leader.
+pub(crate) fn has_offline_partition(world: &World) -> bool {
+    world.nodes.control_plane().partitions().into_iter().any(|of| leader_replica(world, of).is_none())
+}
+
 fn partition(world: &World, of: TopicPartition) -> Value {
     let ids = |brokers: &[BrokerId]| brokers.iter().map(|broker| broker.0).collect::<Vec<_>>();
     let (look, leader) = (Look(world), leader_replica(world, of));

@@ -118,6 +118,10 @@ struct Application {
     duplicated_count: u64,
     pending: Vec<Box<str>>,
     pending_count: u64,
+    expired: Vec<Box<str>>,
+    expired_count: u64,
+    undecided: Vec<Box<str>>,
+    undecided_count: u64,
     unknown: Vec<Box<str>>,
     unknown_count: u64,
 }
@@ -176,6 +180,11 @@ impl Verdict {
     /// acknowledged.
     pub(crate) fn is_ok(&self) -> bool {
         self.ok
+    }
+
+    /// Returns whether some acknowledged records are in a partition without a leader, so that they may be lost.
+    pub(crate) fn has_unavailable_records(&self) -> bool {
+        self.records.unavailable > 0
     }
 
     /// Returns the verdict as lines for a terminal, with losses and violations first.
@@ -291,6 +300,10 @@ impl Application {
             duplicated_count: account.duplicated.len() as u64,
             pending: listed(&account.pending),
             pending_count: account.pending.len() as u64,
+            expired: listed(&account.expired),
+            expired_count: account.expired.len() as u64,
+            undecided: listed(&account.undecided),
+            undecided_count: account.undecided.len() as u64,
             unknown: listed(&account.unknown),
             unknown_count: account.unknown.len() as u64,
         }

@@ -7,6 +7,7 @@
 use super::Observed;
 use super::failure::SessionFailure;
 use crate::checkers::audit::Fate;
+use crate::checkers::external::ApplicationLoss;
 use crate::checkers::ledger::Outcome;
 use crate::scenario::run::RunResult;
 use crate::trace::Zoom;
@@ -15,12 +16,17 @@ use crate::why::failure::Failure;
 use crate::why::report::in_words;
 use crate::why::slice::{Part, Told, is_fault, is_routine, led_to, of_entry};
 use crate::world::{EventId, World};
-use kafka::ids::TopicPartition;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::messages::Request;
 use kafka::time::Time;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The most steps that are listed, and the most events of the affected partition.
 const MOST_LISTED: usize = 10;
+
+/// How many of the listed steps or events may follow the acknowledgement of a lost record.
+const LISTED_AFTER_ACKNOWLEDGEMENT: usize = MOST_LISTED * 2 / 3;
 
 /// The causes of events and the executed steps, which are collected during a replay to explain its failure.
 #[derive(Default)]
@@ -29,6 +35,15 @@ pub(crate) struct History {
     causes: BTreeMap<EventId, EventId>,
     /// The executed faults and admin commands.
     steps: Vec<Told>,
+    /// The offsets that real clients have asked to commit, by group and partition. Repeated offsets are left out.
+    commits: BTreeMap<(Arc<str>, TopicPartition), Vec<Commit>>,
+}
+
+/// A client's request to commit an offset.
+struct Commit {
+    at: Time,
+    client_id: Arc<str>,
+    offset: Offset,
 }
 
 /// Where and when a failure occurs.
@@ -50,24 +65,78 @@ impl History {
                 let entry = world.recorder.entries().len();
                 self.steps.push(Told { part: Part::Step, entry, ..remark(world.now(), "", in_words(step)) });
             }
-            _ => {}
+            Observed::Request { client_id, request } => {
+                let (group, partitions) = match request {
+                    Request::OffsetCommit(commit) => (&commit.group, &commit.partitions),
+                    Request::TxnOffsetCommit(commit) => (&commit.group.group, &commit.partitions),
+                    _ => return,
+                };
+                for one in partitions {
+                    let commits = self.commits.entry((Arc::clone(group), one.partition)).or_default();
+                    if commits.last().is_none_or(|last| last.offset != one.offset) {
+                        commits.push(Commit {
+                            at: world.now(),
+                            client_id: Arc::clone(client_id),
+                            offset: one.offset,
+                        });
+                    }
+                }
+            }
+            Observed::Step(_) => {}
         }
+    }
+
+    /// Explains a record that the application has lost: its acknowledgement, the commit that passed it and the one
+    /// before, and the loss.
+    fn of_application_loss(&self, result: &RunResult, loss: &ApplicationLoss) -> (Focus, Vec<Told>) {
+        let mut focus = Focus { partition: None, at: result.ended, later: 0 };
+        let mut told = vec![remark(result.ended, "audit", format!("`{}` is LOST: {}", loss.id, loss.cause))];
+        let Some((partition, offset)) = loss.place else { return (focus, told) };
+        let acknowledged = result.audit.records.each().find_map(|batch| match *batch.told.outcome() {
+            Outcome::Acked(at, Some(first))
+                if batch.partition == partition && (0..batch.count as i64).contains(&(offset - first)) =>
+            {
+                Some((at, batch.producer))
+            }
+            _ => None,
+        });
+        if let Some((at, producer)) = acknowledged {
+            let text = format!("receives the acknowledgement of `{}`: {partition} offset {offset}", loss.id);
+            told.push(remark(at, result.world.nodes.name(producer), text));
+            focus = Focus { partition: Some(partition), at, later: LISTED_AFTER_ACKNOWLEDGEMENT };
+        }
+        let Some(group) = &loss.group else { return (focus, told) };
+        let commits = self.commits.get(&(Arc::clone(group), partition)).map_or(&[][..], Vec::as_slice);
+        if let Some(passing) = commits.iter().position(|commit| commit.offset > offset) {
+            told.extend(commits[passing.saturating_sub(1)..=passing].iter().map(|commit| {
+                let text = format!("asks to commit {partition} offset {} for group {group}", commit.offset);
+                remark(commit.at, &format!("client:{}", commit.client_id), text)
+            }));
+        }
+        // The partition's replicas play no part in this loss, but a fault at any time may have disturbed the group.
+        (Focus { partition: None, at: result.ended, later: 0 }, told)
     }
 
     /// Returns the events that led to a failure, and the steps around it, in order. A replay cannot show which of these
     /// steps the failure needs.
     pub fn led_to(self, result: &RunResult, failure: &SessionFailure) -> Vec<Told> {
-        let (mut told, mut focus) = (Vec::new(), Focus { partition: None, at: result.ended, later: 0 });
-        if let SessionFailure::Cluster(failure, partition) = failure {
-            told = led_to(result, failure, &self.causes);
-            let first = result.violations.iter().find(|violation| violation.property == failure.name());
-            focus =
-                Focus { partition: *partition, at: first.map_or(result.ended, |first| first.at), later: 0 };
-            if let Some((of_loss, remarks)) = first_loss(result, failure) {
-                focus = of_loss;
-                told.extend(remarks);
+        let (focus, mut told) = match failure {
+            SessionFailure::Application(loss, _) => self.of_application_loss(result, loss),
+            SessionFailure::Cluster(failure, partition) => {
+                let mut told = led_to(result, failure, &self.causes);
+                let first = result.violations.iter().find(|violation| violation.property == failure.name());
+                let mut focus = Focus {
+                    partition: *partition,
+                    at: first.map_or(result.ended, |first| first.at),
+                    later: 0,
+                };
+                if let Some((of_loss, remarks)) = first_loss(result, failure) {
+                    focus = of_loss;
+                    told.extend(remarks);
+                }
+                (focus, told)
             }
-        }
+        };
         let is_related = |entry: &Entry| match (entry, focus.partition) {
             (Entry::Line(line), Some(partition)) if line.zoom == Zoom::Story && !is_routine(line) => {
                 line.facts.iter().any(|fact| fact.partition == Some(partition))
@@ -115,5 +184,5 @@ fn first_loss(result: &RunResult, failure: &Failure) -> Option<(Focus, [Told; 2]
         ),
         remark(result.ended, "audit", format!("{place} is LOST: {how}")),
     ];
-    Some((Focus { partition: Some(batch.partition), at: *at, later: MOST_LISTED * 2 / 3 }, remarks))
+    Some((Focus { partition: Some(batch.partition), at: *at, later: LISTED_AFTER_ACKNOWLEDGEMENT }, remarks))
 }

@@ -252,6 +252,23 @@ fn a_loss_is_viewed_explained_and_shrunk() {
 }
 
 #[test]
+fn a_loss_of_the_application_is_explained_and_shrunk_without_new_losses() {
+    let directory = tempfile::tempdir().unwrap();
+    let (directory, server) = (directory.path(), Server::start(directory.path(), &["--record-id", "value"]));
+    server.call("POST /steps", r#"[{"run_until": {"leader": {"of": "orders-0", "is": "broker-1"}}}]"#);
+    server.produce(b"written");
+    server.call("POST /report", r#"{"acknowledged": ["written", "missing"]}"#);
+    server.call("POST /reset", "");
+    server.kill();
+    let (why, _) = trial(directory, "why s.session", 0);
+    assert!(why.contains("`missing` is LOST"), "{why}");
+    trial(directory, "shrink s.session", 0);
+    let shrunk = &objects(&trial(directory, "replay s-shrunk.session --format json", 1).0)[0];
+    assert_eq!(shrunk["verdict"]["application"]["lost"], serde_json::json!(["missing"]));
+    assert!(trial(directory, "run s.session", 2).1.contains("is a session file"));
+}
+
+#[test]
 fn recording_stops_at_the_size_limit_and_the_server_continues() {
     let directory = tempfile::tempdir().unwrap();
     let (directory, server) = (directory.path(), Server::start(directory.path(), &["--record-limit", "1"]));

@@ -53,6 +53,8 @@ struct Reports {
     acknowledged: BTreeSet<Box<str>>,
     /// How often each id was reported as processed. `None` until a report has the list `processed`.
     processed: Option<BTreeMap<Box<str>, u64>>,
+    /// The consumer groups that reports have named. If there is none, every group may be the application's.
+    groups: BTreeSet<Box<str>>,
     bytes: usize,
 }
 
@@ -63,6 +65,8 @@ struct Report {
     #[serde(default)]
     acknowledged: Vec<Box<str>>,
     processed: Option<Vec<Box<str>>>,
+    /// The application's consumer group.
+    group: Option<Box<str>>,
 }
 
 /// What has become of the records of the user's application. All lists have ids.
@@ -79,6 +83,11 @@ pub(crate) struct ApplicationAccount {
     pub duplicated: Vec<Box<str>>,
     /// The records that are not processed, and that a consumer can still receive.
     pub pending: Vec<Box<str>>,
+    /// The records that are not processed, and that retention or DeleteRecords has deleted.
+    pub expired: Vec<Box<str>>,
+    /// The records that are not processed although some groups, but not all, have committed past them. They are lost
+    /// if one of those groups is the application's.
+    pub undecided: Vec<Box<str>>,
     /// The reported ids that match no known record, and that are not known to be lost.
     pub unknown: Vec<Box<str>>,
     /// The number of records whose offset the application's groups have committed, and that were compared with the
@@ -143,10 +152,13 @@ impl Application {
 struct Whereabouts {
     /// The records that consumers have to process, or had to before retention deleted them.
     readable: BTreeMap<Topic, BTreeMap<Box<str>, Vec<Place>>>,
-    /// The records that are in neither `readable` nor `gone`: not committed yet, unavailable, or deleted on purpose.
-    elsewhere: BTreeSet<Box<str>>,
-    /// The records that Kafka has lost or aborted, with the cause.
-    gone: BTreeMap<Box<str>, (Place, String)>,
+    /// The records that are not committed yet, unavailable, or deleted on purpose. Each id has its topics, where they
+    /// are known.
+    elsewhere: BTreeMap<Box<str>, BTreeSet<Option<Topic>>>,
+    /// The acknowledged records that Kafka has lost, with the cause.
+    lost: BTreeMap<Box<str>, Vec<(Place, String)>>,
+    /// The records whose transaction was aborted.
+    aborted: BTreeMap<Box<str>, Place>,
 }
 
 impl Whereabouts {
@@ -157,8 +169,32 @@ impl Whereabouts {
         }
     }
 
+    fn add_elsewhere(&mut self, id: Box<str>, topic: Option<Topic>) {
+        self.elsewhere.entry(id).or_default().insert(topic);
+    }
+
+    /// Returns whether any topic has a record with this id that is neither lost nor aborted.
     fn has(&self, id: &str) -> bool {
-        self.elsewhere.contains(id) || self.readable.values().any(|ids| ids.contains_key(id))
+        self.elsewhere.contains_key(id) || self.readable.values().any(|ids| ids.contains_key(id))
+    }
+
+    fn has_in(&self, id: &str, topic: Topic) -> bool {
+        self.elsewhere.get(id).is_some_and(|topics| topics.contains(&Some(topic)) || topics.contains(&None))
+            || self.readable.get(&topic).is_some_and(|ids| ids.contains_key(id))
+    }
+
+    /// Returns the place and the cause if the record with this id is lost or aborted. A record in another topic does not
+    /// replace a lost one, because an application may give its output the id of its input. An aborted output is
+    /// normally written again, so it counts only if no topic has the id.
+    fn loss(&self, id: &str) -> Option<(Place, &str)> {
+        let lost = self.lost.get(id).into_iter().flatten().find(|((of, _), _)| !self.has_in(id, of.topic));
+        let aborted =
+            || Some((*self.aborted.get(id).filter(|_| !self.has(id))?, "its transaction was aborted"));
+        lost.map(|(place, cause)| (*place, cause.as_str())).or_else(aborted)
+    }
+
+    fn knows(&self, id: &str) -> bool {
+        self.has(id) || self.lost.contains_key(id) || self.aborted.contains_key(id)
     }
 
     /// Adds the records in the log of the partition's leader, or in all logs if there is no leader.
@@ -179,19 +215,17 @@ impl Whereabouts {
                     let Some(id) = record_id.read(&record) else { continue };
                     let place = (partition, record.offset);
                     match decided.get(&base) {
-                        Some(Decided::Aborted(_)) => _ = self.gone.insert(id, (place, ABORTED.to_owned())),
+                        Some(Decided::Aborted(_)) => _ = self.aborted.insert(id, place),
                         None | Some(Decided::Committed(_)) if record.offset < end => {
                             self.add_readable(id, place)
                         }
-                        _ => _ = self.elsewhere.insert(id),
+                        _ => self.add_elsewhere(id, Some(partition.topic)),
                     }
                 }
             }
         }
     }
 }
-
-const ABORTED: &str = "its transaction was aborted";
 
 /// Returns the ids of consecutive records with their offsets.
 fn with_offsets(ids: &Ids, first: Offset) -> impl Iterator<Item = (Box<str>, Offset)> {
@@ -211,7 +245,8 @@ impl Checks {
 
     /// Adds a report of the application to the earlier ones. An invalid report changes nothing.
     pub(crate) fn report_application(&mut self, json: &str) -> Result<(), String> {
-        const EXPECTED: &str = r#"expected {"acknowledged": ["id", …], "processed": ["id", …]}"#;
+        const EXPECTED: &str =
+            r#"expected {"acknowledged": ["id", …], "processed": ["id", …], "group": "name"}"#;
         let application = &mut self.external.application;
         if application.record_id.is_none() {
             return Err(
@@ -223,7 +258,7 @@ impl Checks {
         }
         let report: Report = serde_json::from_str(json)
             .map_err(|error| format!("the report is invalid: {error}; {EXPECTED}"))?;
-        let ids = report.acknowledged.iter().chain(report.processed.iter().flatten());
+        let ids = report.acknowledged.iter().chain(report.processed.iter().flatten()).chain(&report.group);
         let before = application.reports.as_ref().map_or(0, |reports| reports.bytes);
         let bytes = before + ids.map(|id| BYTES_PER_ID + id.len()).sum::<usize>();
         if bytes > MOST_REPORTED_BYTES {
@@ -235,6 +270,7 @@ impl Checks {
         let reports = Arc::make_mut(application.reports.get_or_insert_default());
         reports.bytes = bytes;
         reports.acknowledged.extend(report.acknowledged);
+        reports.groups.extend(report.group);
         if let Some(ids) = report.processed {
             let processed = reports.processed.get_or_insert_default();
             ids.into_iter().for_each(|id| *processed.entry(id).or_default() += 1);
@@ -267,9 +303,10 @@ impl Checks {
         let knows_all_ids = !application.has_forgotten
             && (self.external.counts.unacknowledged == 0 || !self.history.ghosts().any(has_deleted));
         let mut unknown = BTreeSet::new();
-        for id in reports.acknowledged.iter().filter(|id| !records.has(id)) {
-            let (place, cause) = match records.gone.get(id) {
-                Some((place, cause)) => (Some(*place), cause.as_str()),
+        for id in &reports.acknowledged {
+            let (place, cause) = match records.loss(id) {
+                Some((place, cause)) => (Some(place), cause),
+                None if records.has(id) => continue,
                 None if knows_all_ids => (None, "no log has a record with this id"),
                 None => {
                     unknown.insert(id.clone());
@@ -283,10 +320,8 @@ impl Checks {
             account.processed = Some(processed.len() as u64);
             account.repeated =
                 processed.iter().filter(|(_, times)| **times > 1).map(|(id, _)| id.clone()).collect();
-            unknown.extend(
-                processed.keys().filter(|id| !records.has(id) && !records.gone.contains_key(*id)).cloned(),
-            );
-            self.add_unprocessed(&records, processed, &mut account);
+            unknown.extend(processed.keys().filter(|id| !records.knows(id)).cloned());
+            self.add_unprocessed(&records, processed, &reports.groups, &mut account);
         }
         account.unknown = unknown.into_iter().collect();
         account.lost.sort_by_key(|loss| loss.place);
@@ -304,7 +339,7 @@ impl Checks {
                     with_offsets(ids, first)
                         .for_each(|(id, offset)| records.add_readable(id, (partition, offset)));
                 }
-                None => records.elsewhere.extend(ids.iter().flatten().cloned()),
+                None => ids.iter().flatten().for_each(|id| records.add_elsewhere(id.clone(), None)),
             }
         }
         for (record, send) in audit.records.each().zip(self.ledger.sends()) {
@@ -315,75 +350,99 @@ impl Checks {
             let is_compacted = self.history.lives.get(send.partition).is_some_and(LogLife::is_compacted);
             let is_committed = self.ledger.transactions.of(send.id).is_none_or(|of| of.is_committed());
             for (id, offset) in with_offsets(ids, *first) {
-                let place = (send.partition, offset);
+                let (place, topic) = ((send.partition, offset), send.partition.topic);
                 match &record.fate {
-                    Fate::Lost { how, .. } => _ = records.gone.insert(id, (place, how.clone())),
-                    Fate::Aborted | Fate::Torn(_) => _ = records.gone.insert(id, (place, ABORTED.to_owned())),
+                    Fate::Lost { how, .. } => records.lost.entry(id).or_default().push((place, how.clone())),
+                    Fate::Aborted | Fate::Torn(_) => _ = records.aborted.insert(id, place),
                     Fate::Deleted(_) if is_committed && !is_compacted => records.add_readable(id, place),
-                    _ if records.has(&id) || records.gone.contains_key(&id) => {}
-                    _ => _ = records.elsewhere.insert(id),
+                    _ if records.has_in(&id, topic) || records.aborted.get(&id) == Some(&place) => {}
+                    _ => records.add_elsewhere(id, Some(topic)),
                 }
             }
         }
         records
     }
 
-    /// Adds each record that the application has not reported as processed to `account`, as lost or as pending.
+    /// Adds each record that the application has not reported as processed to the list of `account` that fits it.
     ///
-    /// The application's reports name no consumer group. A record therefore counts as lost only if every group with an
-    /// offset for its partition has committed past it.
+    /// If the reports have `named` groups, only these count. A record is lost if every group that counts and has an
+    /// offset for the record's partition has committed past it.
     fn add_unprocessed(
         &self,
         records: &Whereabouts,
         processed: &BTreeMap<Box<str>, u64>,
+        named: &BTreeSet<Box<str>>,
         account: &mut ApplicationAccount,
     ) {
-        let mut slowest: BTreeMap<TopicPartition, (Offset, &Arc<str>)> = BTreeMap::new();
+        let mut committed: BTreeMap<TopicPartition, BTreeSet<(Offset, &Arc<str>)>> = BTreeMap::new();
         let mut topics_of: BTreeMap<&str, BTreeSet<Topic>> = BTreeMap::new();
-        for group in &self.external.groups {
+        for group in self.external.groups.iter().filter(|group| named.is_empty() || named.contains(&***group))
+        {
             for &partition in self.groups.get(group).into_iter().flat_map(|seen| seen.committed.keys()) {
                 let Some(offset) = self.committed_offset(group, partition) else { continue };
-                let known = slowest.entry(partition).or_insert((offset, group));
-                *known = (offset, group).min(*known);
+                committed.entry(partition).or_default().insert((offset, group));
                 topics_of.entry(&**group).or_default().insert(partition.topic);
             }
         }
         // The application's input topics are assumed to be those with a record that it has processed, and all other
-        // topics of the groups that consume them.
+        // topics of the groups that consume them. Named groups have only input topics.
         let with_processed =
             records.readable.iter().filter(|(_, ids)| ids.keys().any(|id| processed.contains_key(id)));
-        let inputs: BTreeSet<Topic> = with_processed.map(|(topic, _)| *topic).collect();
+        let mut inputs: BTreeSet<Topic> = with_processed.map(|(topic, _)| *topic).collect();
+        if !named.is_empty() && !topics_of.is_empty() {
+            inputs = topics_of.values().flatten().copied().collect();
+        }
         let is_input = |topic: &Topic| {
             inputs.is_empty()
                 || inputs.contains(topic)
                 || topics_of.values().any(|topics| topics.contains(topic) && !topics.is_disjoint(&inputs))
         };
-        let passed_by =
-            |(partition, offset): &Place| slowest.get(partition).filter(|(committed, _)| committed > offset);
-        let (mut lost, mut pending) = (BTreeSet::new(), BTreeSet::new());
+        let passed_by_all = |(partition, offset): &Place| {
+            committed.get(partition)?.first().filter(|(lowest, _)| lowest > offset)
+        };
+        let is_passed_by_any = |(partition, offset): &Place| {
+            committed.get(partition).and_then(BTreeSet::last).is_some_and(|(highest, _)| highest > offset)
+        };
+        let is_deleted = |(partition, offset): &Place| {
+            self.history.get(*partition).is_some_and(|ghost| *offset < ghost.deleted)
+        };
+        let [mut lost, mut undecided, mut expired, mut pending] = [(); 4].map(|()| BTreeSet::new());
         for (id, places) in
             records.readable.iter().filter(|(topic, _)| is_input(topic)).flat_map(|(_, ids)| ids)
         {
-            let passed =
-                passed_by(&places[0]).filter(|_| places.iter().all(|place| passed_by(place).is_some()));
+            let passed = passed_by_all(&places[0])
+                .filter(|_| places.iter().all(|place| passed_by_all(place).is_some()));
             account.passed += u64::from(passed.is_some());
+            if processed.contains_key(id) {
+                continue;
+            }
+            let is_deleted = places.iter().all(is_deleted);
             match passed {
-                _ if processed.contains_key(id) => {}
-                Some((committed, group)) if lost.insert(id) => account.lost.push(ApplicationLoss {
-                    id: id.clone(),
-                    place: Some(places[0]),
-                    group: Some(Arc::clone(group)),
-                    cause: format!(
-                        "never reported as processed, but group {group} has committed offset {committed}"
-                    ),
-                }),
+                Some((committed, group)) if lost.insert(id) => {
+                    let deleted = if is_deleted { DELETED } else { "" };
+                    account.lost.push(ApplicationLoss {
+                        id: id.clone(),
+                        place: Some(places[0]),
+                        group: Some(Arc::clone(group)),
+                        cause: format!(
+                            "never reported as processed, but group {group} has committed offset {committed}{deleted}"
+                        ),
+                    });
+                }
                 Some(_) => {}
+                None if named.is_empty() && places.iter().all(is_passed_by_any) => _ = undecided.insert(id),
+                None if is_deleted => _ = expired.insert(id),
                 None => _ = pending.insert(id),
             }
         }
-        account.pending = pending.difference(&lost).map(|id| (*id).clone()).collect();
+        let unless_lost = |ids: BTreeSet<&Box<str>>| ids.difference(&lost).map(|id| (*id).clone()).collect();
+        (account.undecided, account.expired, account.pending) =
+            (unless_lost(undecided), unless_lost(expired), unless_lost(pending));
     }
 }
+
+const DELETED: &str =
+    ". Retention or DeleteRecords has deleted the record, possibly before the group read it";
 
 impl ApplicationAccount {
     /// Reports a violation of `at-least-once` for each partition in which a group has committed past a record that was

@@ -96,6 +96,9 @@ impl Checks {
             "fenced-producer" => (counts.takeovers > 0, "no producer has taken over a transactional.id"),
             "at-least-once" => match audit.application.as_ref().filter(|account| account.processed.is_some())
             {
+                Some(account) if !account.undecided.is_empty() => {
+                    (false, "several groups consume a partition, and no report names the application's group")
+                }
                 Some(account) => (account.passed > 0, "no group has committed past a record with an id"),
                 None => (false, "no test has reported the processed records (--record-id and POST /report)"),
             },

@@ -196,16 +196,17 @@ fn coordinator(
 }
 
 impl GroupsSeen {
-    /// For tests: returns the state in which one group has committed one offset.
+    /// For tests: returns the state in which each group has committed its offset for one partition.
     #[cfg(test)]
-    pub(in crate::checkers) fn with_offset(
-        group: &str,
+    pub(in crate::checkers) fn with_offsets(
         partition: TopicPartition,
-        offset: Offset,
+        offsets: &[(&str, i64)],
     ) -> GroupsSeen {
-        let seen =
-            GroupSeen { committed: [(partition, (offset, Time::ZERO))].into(), ..GroupSeen::new(Time::ZERO) };
-        GroupsSeen { groups: Arc::new([(group.into(), seen)].into()), ..GroupsSeen::default() }
+        let seen = |&(group, offset): &(&str, i64)| {
+            let committed = [(partition, (Offset(offset), Time::ZERO))].into();
+            (group.into(), GroupSeen { committed, ..GroupSeen::new(Time::ZERO) })
+        };
+        GroupsSeen { groups: Arc::new(offsets.iter().map(seen).collect()), ..GroupsSeen::default() }
     }
 
     /// Returns a broker's group coordinator if it has just taken over this partition of `__consumer_offsets`. The

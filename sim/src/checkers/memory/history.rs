@@ -21,7 +21,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
 use kafka::zookeeper::znode::{ZnodeData, topic_path};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Describes how one simulation event changed a replica of a partition: for example its log, its role or its ISR.

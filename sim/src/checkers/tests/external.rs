@@ -249,15 +249,21 @@ impl Wire {
     }
 
     fn commit_offset(&mut self, offset: i64) {
-        self.ask(Request::OffsetCommit(OffsetCommitRequest {
-            group: "billing".into(),
-            generation: 1,
-            member: "m".into(),
-            instance: None,
-            retention: None,
-            partitions: Vec::new(),
-        }));
-        self.checks.groups = GroupsSeen::with_offset("billing", partition(), Offset(offset));
+        self.commit_offsets(&[("billing", offset)]);
+    }
+
+    fn commit_offsets(&mut self, offsets: &[(&str, i64)]) {
+        for (group, _) in offsets {
+            self.ask(Request::OffsetCommit(OffsetCommitRequest {
+                group: (*group).into(),
+                generation: 1,
+                member: "m".into(),
+                instance: None,
+                retention: None,
+                partitions: Vec::new(),
+            }));
+        }
+        self.checks.groups = GroupsSeen::with_offsets(partition(), offsets);
     }
 
     fn report(&mut self, json: &str) {
@@ -496,6 +502,21 @@ fn the_application_loses_the_unprocessed_records_below_its_committed_offset() {
 }
 
 #[test]
+fn a_lagging_group_leaves_a_loss_undecided_until_a_report_names_the_group() {
+    for (group, lost, pending) in [("billing", vec!["b"], vec![]), ("other", vec![], vec!["b"])] {
+        let mut wire = Wire::new();
+        wire.write(&batch("a b"));
+        wire.commit_offsets(&[("billing", 2), ("other", 1)]);
+        wire.report(r#"{"processed": ["a"]}"#);
+        assert_eq!((texts(&wire.account().undecided), wire.is_kept("at-least-once")), (vec!["b"], false));
+        wire.report(&format!(r#"{{"group": "{group}"}}"#));
+        let account = wire.account();
+        let found: Vec<&str> = account.lost.iter().map(|loss| &*loss.id).collect();
+        assert_eq!((found, texts(&account.pending), account.undecided.len()), (lost, pending, 0));
+    }
+}
+
+#[test]
 fn an_invalid_report_is_refused_and_changes_nothing() {
     let mut wire = Wire::new();
     for json in ["[]", r#"{"procesed": []}"#, r#"{"acknowledged": ["a"], "processed": [1]}"#, "{} {}"] {
@@ -531,6 +552,11 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
     wire.report(r#"{"acknowledged": ["a", "c", "d", "lost"]}"#);
     let lost: Vec<Box<str>> = wire.account().lost.into_iter().map(|loss| loss.id).collect();
     assert_eq!((texts(&lost), wire.audit().lost().count()), (vec!["lost"], 1));
+    wire.report(r#"{"processed": ["a"]}"#);
+    let account = wire.account();
+    assert_eq!((texts(&account.expired), texts(&account.pending)), (vec!["b", "c"], vec!["d"]));
+    wire.commit_offset(2);
+    assert!(wire.account().lost.iter().any(|loss| &*loss.id == "b" && loss.cause.contains("Retention")));
 }
 
 #[test]

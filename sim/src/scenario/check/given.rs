@@ -134,7 +134,8 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
         ConfigKind::Producer => names.clients.iter().any(|client| client.kind == ClientKind::Producer),
         ConfigKind::Consumer => names.clients.iter().any(|client| client.kind == ClientKind::Consumer),
     };
-    let affected_kinds: Vec<&ConfigKind> = kinds(&target).iter().filter(known).collect();
+    let affected_kinds = affected_kinds(kinds(&target), setting);
+    let affected_kinds: Vec<&ConfigKind> = affected_kinds.iter().filter(known).collect();
     if target != Target::All || affected_kinds.iter().any(|kind| has(kind)) {
         return Ok(());
     }

@@ -28,6 +28,9 @@ pub struct Source {
     pub text: String,
 }
 
+/// The start of every session file. The format number and Trial's version follow on the same line.
+pub(crate) const SESSION_MAGIC: &str = "trial-session ";
+
 impl Source {
     /// Reads a scenario file.
     ///
@@ -90,6 +93,10 @@ impl Source {
         }
         match String::from_utf8(bytes) {
             Ok(text) => Ok(Source::of(&name, &text)),
+            Err(error) if error.as_bytes().starts_with(SESSION_MAGIC.as_bytes()) => {
+                Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
+                    .help("`trial replay`, `view`, `why` and `shrink` read session files"))
+            }
             Err(error) => {
                 let offset = error.utf8_error().valid_up_to();
                 let bytes = error.into_bytes();

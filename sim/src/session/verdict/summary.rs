@@ -16,6 +16,7 @@ pub(super) fn lines(verdict: &Verdict) -> Vec<String> {
     lines.extend(verdict.application.iter().flat_map(application_losses));
     lines.extend(violations(verdict));
     lines.extend(verdict.failed_steps.iter().flat_map(|step| step.lines()).map(str::to_owned));
+    lines.extend(unavailable(&verdict.records));
     lines.extend(verdict.application.iter().flat_map(application_notes));
     lines.extend(skipped(&verdict.records));
     lines.push(totals(verdict));
@@ -30,7 +31,8 @@ fn records(count: u64) -> String {
 
 /// Returns the first lines of a list with `count` entries, indented, and a line that counts the other entries.
 fn shortened(lines: impl Iterator<Item = String>, count: usize) -> impl Iterator<Item = String> {
-    let more = (count > MOST_SHOWN).then(|| format!("and {} more", count - MOST_SHOWN));
+    let more = count.saturating_sub(MOST_SHOWN) as u64;
+    let more = (more > 0).then(|| format!("and {}", counted(more, "more such line", "more such lines")));
     lines.take(MOST_SHOWN).chain(more).map(|line| format!("  {line}"))
 }
 
@@ -106,12 +108,32 @@ fn violations(verdict: &Verdict) -> Vec<String> {
     lines.collect()
 }
 
+fn unavailable(all: &Records) -> Option<String> {
+    let records = counted(all.unavailable, "acknowledged record", "acknowledged records");
+    (all.unavailable > 0)
+        .then(|| format!("not judged: {records} in partitions without a leader, which may be lost"))
+}
+
 fn application_notes(application: &Application) -> Vec<String> {
     let notes = [
+        (
+            "DELETED by retention or DeleteRecords, and not processed",
+            &application.expired,
+            application.expired_count,
+        ),
+        (
+            "not processed although a group has committed past them (name your `group` in the report)",
+            &application.undecided,
+            application.undecided_count,
+        ),
         ("processed more than once", &application.repeated, application.repeated_count),
         ("written more than once", &application.duplicated, application.duplicated_count),
         ("not processed yet", &application.pending, application.pending_count),
-        ("reported, but in no log (check --record-id)", &application.unknown, application.unknown_count),
+        (
+            "reported by the application, but in no topic (check --record-id)",
+            &application.unknown,
+            application.unknown_count,
+        ),
     ];
     let line = |(what, list, count): (&str, &Vec<Box<str>>, u64)| {
         format!("{} {what}: {}", records(count), ids(list.iter().map(|id| &**id), count))

@@ -242,8 +242,7 @@ fn is_noticeable(note: &ReplicaNote) -> bool {
         | ReplicaNote::Stopped { .. }
         | ReplicaNote::LogCreated { .. }
         | ReplicaNote::SegmentRolled { .. }
-        | ReplicaNote::SegmentsDeleted { .. }
-        | ReplicaNote::Compacted { .. } => false,
+        | ReplicaNote::SegmentsDeleted { .. } => false,
         _ => true,
     }
 }

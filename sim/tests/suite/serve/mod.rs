@@ -60,6 +60,26 @@ fn the_verdict_names_the_records_that_acks_1_loses() {
 }
 
 #[test]
+fn a_test_that_ends_during_a_failover_is_told_of_its_loss_although_another_topic_has_the_id() {
+    let server = Server::start(&["--record-id", "value"]);
+    server.steps(CREATE_ORDERS);
+    server.steps(&CREATE_ORDERS.replace("orders", "invoices"));
+    let mut client = server.client(0, "shop");
+    assert_eq!(client.produce("orders", -1, "m1"), Some((0, 0)));
+    server.steps(r#"[{"cut": {"from": "broker-0", "to": ["broker-1", "broker-2"]}}]"#);
+    assert_eq!(client.produce("invoices", 1, "m1"), Some((0, 0)));
+    assert_eq!(server.post("/report", r#"{"acknowledged": ["m1"]}"#).0, 200);
+    server.steps(r#"[{"kill": "broker-0"}]"#);
+    let summary = server.get("/verdict")["summary"][0].to_string();
+    assert!(summary.contains("not judged: 2 acknowledged records"), "{summary}");
+    let (code, output) = server.stop();
+    assert!(
+        code == 1 && output.contains(r#""m1" (invoices-0 offset 0): reported as acknowledged"#),
+        "{output}"
+    );
+}
+
+#[test]
 fn a_paused_or_unreachable_broker_is_silent_until_the_fault_ends() {
     let server = Server::start(&[]);
     for (fault, end) in [
@@ -218,6 +238,10 @@ fn the_exit_code_shows_the_command_and_bad_arguments() {
         (&["--", "no-such-program"], 2, "cannot be started"),
         (&["--listen", "0.0.0.0"], 2, "--token"),
         (&["--set", "no.such.setting=1"], 2, "no.such.setting"),
+        (&["--set", "retention.ms=1000", "--", "true"], 2, "log.retention.ms"),
+        (&["--set", "acks=all", "--", "true"], 2, "does not reach real clients"),
+        (&["--set", "default.replication.factor=4", "--", "true"], 0, "exceeds the number of brokers"),
+        (&["pytest"], 2, "put `--` before it"),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
         let output = command.arg("serve").args(arguments).env_remove("TRIAL_TOKEN").output().unwrap();
