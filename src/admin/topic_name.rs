@@ -13,8 +13,9 @@ const MAX_LENGTH: usize = Topic::MAX_NAME_LENGTH;
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
 /// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
-/// and with KRaft.
-const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 2), true)];
+/// and with KRaft. Kafka does so only from 3.3.2 on (KAFKA-14358). The simulator starts at 3.3.1, its first release with
+/// KRaft, because it does not model a topic that shares its directory with the metadata log.
+const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 1), true)];
 
 /// Validates the name of a new topic. Rejects a name that is invalid or reserved.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
@@ -91,9 +92,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_of_the_metadata_log_is_reserved_from_3_3_2_on() {
+    fn the_name_of_the_metadata_log_is_reserved_in_every_release_with_kraft() {
         let is_refused = |release| validate_new(METADATA_TOPIC, &Era::parse(release).unwrap()).is_err();
-        assert_eq!(["2.8.2", "3.3.1", "3.3.2", "3.9.2"].map(is_refused), [false, false, true, true]);
+        assert_eq!(["2.8.2", "3.2.3", "3.3.1", "3.9.2"].map(is_refused), [false, false, true, true]);
     }
 
     fn message(name: &str, release: &str) -> Option<String> {
