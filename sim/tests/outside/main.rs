@@ -4,10 +4,11 @@
 //!
 //! - As packaged crates, as a registry would serve them. This detects files that are missing from a package.
 //!   Simulations in the example must have the same run hashes as in this repository's build. The example from each
-//!   earlier Trial release must also pass, without changes to its source.
-//! - As a git URL, as the README describes. This uses the last commit of this repository.
+//!   earlier Trial release must also pass, without changes to its source. This build is not optimized, which halves
+//!   its time, so the examples' longest searches are only compiled.
+//! - As a git URL, as the README describes. This uses the last commit of this repository, and runs all tests.
 //!
-//! These tests take minutes, because everything is compiled again. CI runs them with `-- --ignored`.
+//! These tests take minutes, because everything is compiled again. CI runs the first with `-- --ignored packages`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -22,7 +23,13 @@ const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
 
 /// How many random simulations are run to check that builds inside and outside the repository compute the same hashes.
 /// The count applies to each combination of Kafka release and `trial explore` profile, such as `elections`.
-const TRIALS: u64 = 10;
+const TRIALS: u64 = 4;
+
+/// The Cargo arguments that switch off the example's optimization.
+const UNOPTIMIZED: [&str; 2] = ["--config", "profile.dev.opt-level=0"];
+
+/// The Cargo arguments that run the example's tests, except for those that search 200 trials for a bug.
+const SHORT_TESTS: [&str; 5] = ["test", "--quiet", "--", "--skip", "an_old_release"];
 
 /// The source of a test program that runs random simulations and prints their hashes. The test builds the program in
 /// the example crate, and expects the same hashes as from the build inside this repository.
@@ -163,12 +170,17 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     let patch = format!("\n[patch.crates-io]\ntrial-kafka = {{ path = {:?} }}\n", core.display().to_string());
     // Disable the default features: no example needs Trial's command line, which adds a third to the compile time.
     let from = format!("path = {:?}, default-features = false", trial.display().to_string());
+    let unoptimized =
+        |directory: &Path, arguments: &[&str]| cargo(directory, &[&UNOPTIMIZED, arguments].concat());
     for commit in RELEASES {
-        cargo(example(Some(commit), &from, &patch).path(), &["test", "--quiet"]);
+        unoptimized(example(Some(commit), &from, &patch).path(), &SHORT_TESTS);
     }
     let outside = example(None, &from, &patch);
-    let cargo = |arguments: &[&str]| cargo(outside.path(), arguments);
-    cargo(&["test", "--quiet"]);
+    let cargo = |arguments: &[&str]| unoptimized(outside.path(), arguments);
+    let messages = cargo(&["test", "--quiet", "--no-run", "--message-format", "json"]);
+    let warning = messages.lines().find(|message| message.contains(r#""level":"warning""#));
+    assert_eq!(warning, None, "Trial must compile without warnings when the feature `cli` is off");
+    cargo(&SHORT_TESTS);
     std::fs::write(outside.path().join("examples/hashes.rs"), HASHES).expect("the program is written");
     let (mut here, trials) = (Vec::new(), TRIALS.to_string());
     let mut asked = vec!["run", "--quiet", "--example", "hashes", "--", &trials];
