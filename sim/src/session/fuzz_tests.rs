@@ -3,7 +3,7 @@
 //!
 //! A seed determines one session: its release, its cluster and its inputs. `TRIAL_FRAMES=10000000` runs as many
 //! sessions as that number of frames needs, and `TRIAL_SEED=7` repeats one. With `--nocapture`, the test prints its
-//! progress and what the requests have reached.
+//! progress and what the requests have reached, and the story of a single seed.
 
 use super::verdict::Verdict;
 use super::{Input, Inspection, ListError, Next, Output, Outside, RecordId, Setup, Snapshot, state};
@@ -265,7 +265,7 @@ fn setup(random: &mut Random, seed: u64) -> Setup {
     }
 }
 
-fn run_session(seed: u64, results: &mut Results, history: &Mutex<History>) {
+fn run_session(seed: u64, prints_story: bool, results: &mut Results, history: &Mutex<History>) {
     let mut random = Random::new(seed);
     let setup = setup(&mut random, seed);
     let brokers: Vec<BrokerId> = setup.addresses.keys().copied().collect();
@@ -282,7 +282,13 @@ fn run_session(seed: u64, results: &mut Results, history: &Mutex<History>) {
         results,
         history,
     };
-    let run = || verdict(&super::run(&setup, &|_| (), &mut fuzzer).unwrap());
+    let run = || {
+        let snapshot = super::run(&setup, &|_| (), &mut fuzzer).unwrap();
+        if prints_story {
+            eprintln!("Kafka {}\n{}", setup.era, super::story::story(&snapshot, false));
+        }
+        verdict(&snapshot)
+    };
     let Ok(verdict) = panic::catch_unwind(AssertUnwindSafe(run)) else {
         let (location, message) = PANIC.take().expect("the hook has seen the panic");
         let report = format!("{message:.600}\n  Kafka {}\n{}", setup.era, history.lock().unwrap().describe());
@@ -304,6 +310,7 @@ fn generated_frames_cause_no_panic_no_hang_and_no_large_allocation() {
     let sessions = frames.map_or(SESSIONS, |frames| frames.div_ceil(FRAMES).max(1));
     let chosen = seeds::asked().unwrap();
     let is_default = chosen.is_none();
+    let is_single = chosen.as_ref().is_some_and(|seeds| seeds.start() == seeds.end());
     let previous = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
@@ -316,7 +323,7 @@ fn generated_frames_cause_no_panic_no_hang_and_no_large_allocation() {
         let mut results = Results::default();
         for seed in chosen.unwrap_or(0..=sessions - 1) {
             started.send(seed).unwrap();
-            run_session(seed, &mut results, &shared);
+            run_session(seed, is_single, &mut results, &shared);
             if seed % 100 == 99 {
                 eprintln!("after seed {seed}: {}", results.counts());
             }
