@@ -61,7 +61,7 @@ impl Struct {
         self
     }
 
-    /// Calls `found` for each error in this struct and in those within it. The names of error fields end in `ErrorCode`.
+    /// Calls `found` for each error in this struct and in those within it. An error field's name ends in `ErrorCode`.
     pub fn error_codes(&self, found: &mut impl FnMut(ErrorCode)) {
         for (name, value) in &self.0 {
             match value {

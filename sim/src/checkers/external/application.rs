@@ -183,8 +183,8 @@ impl Whereabouts {
             || self.readable.get(&topic).is_some_and(|ids| ids.contains_key(id))
     }
 
-    /// Returns the place and the cause if the record with this id is lost or aborted. A record in another topic does not
-    /// replace a lost one, because an application may give its output the id of its input. An aborted output is
+    /// Returns the place and the cause if the record with this id is lost or aborted. A record in another topic does
+    /// not replace a lost one, because an application may give its output the id of its input. An aborted output is
     /// normally written again, so it counts only if no topic has the id.
     fn loss(&self, id: &str) -> Option<(Place, &str)> {
         let lost = self.lost.get(id).into_iter().flatten().find(|((of, _), _)| !self.has_in(id, of.topic));
