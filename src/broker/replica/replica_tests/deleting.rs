@@ -25,7 +25,7 @@ fn leader(release: &str, live: &[i32]) -> Bench {
 
 impl Bench {
     /// Adds these partitions to the metadata cache, and sets the live brokers.
-    fn knows(&mut self, partitions: &[crate::ids::TopicPartition], live: &[i32]) {
+    pub(super) fn knows(&mut self, partitions: &[crate::ids::TopicPartition], live: &[i32]) {
         self.manager.metadata.update(UpdateMetadataRequest {
             controller: BrokerId(1),
             controller_epoch: ControllerEpoch(1),

@@ -83,6 +83,7 @@ fn a_request_whose_topic_is_deleted_while_it_waits_stops_watching_the_partition(
     write(&mut broker, timed(&[1]));
     broker.fetch(2, t(0), 1);
     let wait = |broker: &mut Bench, partition| {
+        broker.knows(&[partition], &[1, 2]);
         let produce = send(broker, Acks::All, vec![(partition, timed(&[1]).into())]);
         let partitions = vec![(partition, Offset(1))];
         [produce, broker.send(DeleteRecordsRequest { partitions, timeout: TIMEOUT }.into())]
@@ -90,6 +91,7 @@ fn a_request_whose_topic_is_deleted_while_it_waits_stops_watching_the_partition(
     let deleted = wait(&mut broker, t(0));
     broker.manager.metadata = Default::default();
     broker.manager.stop_replica(t(0), true, &mut broker.test.env());
+    broker.pass(TIMEOUT.millis() as i64);
     assert!(deleted.iter().all(|number| broker.answer(*number).is_some()));
     // The requests for another partition reuse the watchers of the completed requests.
     broker.lead(t(1), 1, &[1, 2]);
