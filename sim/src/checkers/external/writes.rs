@@ -122,8 +122,12 @@ impl Checks {
             };
             let replicas = self.history.get(*partition).into_iter().flat_map(|ghost| &ghost.replicas);
             let log_end = replicas.map(|seen| seen.end).max().unwrap_or(Offset::ZERO);
-            let is_new =
-                self.ledger.on_attempt((*partition, first.header.crc), part.is_idempotent(), log_end, at);
+            // Before message format v2, each record is an entry, and two entries of one request can be equal.
+            let mut is_new = false;
+            for entry in set.entries() {
+                let batch = (*partition, entry.header.crc);
+                is_new |= self.ledger.on_attempt(batch, part.is_idempotent(), log_end, at);
+            }
             if part.is_idempotent() && !self.force[exactly_once_append::INFO.number] {
                 Arc::make_mut(&mut self.force)[exactly_once_append::INFO.number] = true;
             }
@@ -161,8 +165,10 @@ impl Checks {
         for part in &produce.parts {
             let outcome = outcomes.get(&part.partition).copied().flatten();
             let acked = outcome.and_then(|outcome| Some((outcome, outcome.result.ok()?)));
-            self.ledger
-                .on_answer((part.partition, part.header.crc), acked.is_some() || produce.acks == Acks::None);
+            let is_final = acked.is_some() || produce.acks == Acks::None;
+            for entry in part.set.entries() {
+                self.ledger.on_answer((part.partition, entry.header.crc), is_final);
+            }
             if let Some((outcome, offset)) = acked.filter(|(_, offset)| *offset >= Offset::ZERO) {
                 self.on_ack(answer, &produce, part, (outcome, offset));
             }

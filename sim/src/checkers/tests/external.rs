@@ -8,6 +8,7 @@ use crate::checkers::log_life::{Removal, RemovalCause};
 use kafka::command::OperatorError;
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, ConnectionId};
+use kafka::log::batch::RecordSet;
 use kafka::log::records::ControlRecord;
 use kafka::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
 use kafka::messages::end_txn::{EndTxnRequest, EndTxnResponse};
@@ -103,11 +104,15 @@ impl Wire {
     }
 
     fn send(&mut self, batch: &RecordBatch, acks: Acks) -> u64 {
+        self.send_set(batch.clone().into(), acks)
+    }
+
+    fn send_set(&mut self, set: RecordSet, acks: Acks) -> u64 {
         self.ask(Request::Produce(ProduceRequest {
             transactional_id: Some("shop".into()),
             acks,
             timeout: Micros(0),
-            partitions: vec![(partition(), batch.clone().into())],
+            partitions: vec![(partition(), set)],
             topic_ids: Vec::new(),
         }))
     }
@@ -374,6 +379,16 @@ fn a_batch_is_appended_at_most_as_often_as_it_was_sent_and_once_with_idempotence
         (0..2).for_each(|_| _ = wire.append(&batch, true));
         assert_eq!(wire.violated(), violated);
     }
+}
+
+#[test]
+fn each_of_the_equal_entries_of_one_request_may_be_appended_once() {
+    let mut wire = Wire::new();
+    wire.send_set(RecordSet::Messages(vec![batch("a"), batch("a")]), Acks::All);
+    (0..2).for_each(|_| _ = wire.append(&batch("a"), true));
+    assert_eq!(wire.violated(), NOTHING);
+    wire.append(&batch("a"), true);
+    assert_eq!(wire.violated(), ["appended-once"]);
 }
 
 #[test]
