@@ -80,6 +80,10 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
         // `durability`. Another test runs all scenarios, and CI also runs them with the release build.
         *all = "durability".to_owned();
     }
+    if let Some(all) = words.iter_mut().find(|word| *word == "sim/vectors/clusters") {
+        // tests/recordings.rs compares all recordings, so those of one release are enough here.
+        all.push_str("/2.8.2");
+    }
     if name == "museum" && is_shorter && !words.iter().any(|word| word == "--era") {
         // To save time, limit this example command from `trial museum --help` to one Kafka release. By default it makes
         // random runs in all releases.

@@ -132,6 +132,7 @@ fn a_truncation_shrinks() {
 }
 
 #[test]
+#[ignore = "slow: a second scenario for the check of `a_truncation_shrinks`"]
 fn a_diverging_fetch_shrinks() {
     shrinks("truncation/diverging-fetch.json", "2.8.0");
 }
