@@ -121,7 +121,7 @@ export function ending(run, hadQuestions) {
   return [
     h("h3", {}, "Result"),
     h("p", { class: end.is_broken ? "verdict broken" : "verdict" }, end.verdict),
-    h("p", {}, end.clients),
+    ...end.clients.split("\n").map((line) => h("p", {}, line)),
     rows.length > 0 && audit,
     hadQuestions && h("p", {}, head.about.join(" ")),
     head.lesson && h("p", { class: "lesson" }, head.lesson),

@@ -10,6 +10,10 @@
 //!
 //! Calls of `poll`, commits and transactional calls are counted too.
 
+mod experience;
+
+pub(crate) use experience::Experience;
+
 use crate::checkers::audit::{Audit, Audited, Fate};
 use crate::checkers::ledger::Outcome;
 use crate::outages::{Outage, Unread};

@@ -61,6 +61,7 @@ pub mod explore;
 pub mod figures;
 #[cfg(feature = "cli")]
 mod follow;
+mod histogram;
 #[cfg(feature = "cli")]
 mod inspect;
 #[cfg(feature = "cli")]

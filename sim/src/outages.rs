@@ -194,6 +194,11 @@ impl Outages {
         self.readers.unread(now)
     }
 
+    /// Returns the start of the current period in which no member of a group reads a partition, if there is one.
+    pub(crate) fn unread_since(&self, group: &Arc<str>, partition: TopicPartition) -> Option<Time> {
+        self.readers.unread_since(group, partition)
+    }
+
     /// Returns a partition's outage times up to `now`.
     pub fn of(&self, partition: TopicPartition, now: Time) -> Outage {
         self.partitions.get(partition).map_or(Outage::default(), |partition| partition.outage(now))

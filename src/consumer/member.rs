@@ -67,6 +67,8 @@ pub struct Member {
     /// the coordinator changes.
     last_coordinator: Option<NodeId>,
     is_closed: bool,
+    created_at: Time,
+    subscribed_at: Time,
     pub(super) attempts: Attempts,
 }
 
@@ -155,6 +157,21 @@ impl Member {
         !self.is_closed && self.membership.coordinator().is_none()
     }
 
+    /// Returns whether the application has closed the consumer or has unsubscribed.
+    pub fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    /// Returns when this member and its application were created. Subscribing after `unsubscribe` creates new ones.
+    pub fn created_at(&self) -> Time {
+        self.created_at
+    }
+
+    /// Returns the time of the application's latest call of `subscribe`.
+    pub fn subscribed_at(&self) -> Time {
+        self.subscribed_at
+    }
+
     /// Whether the commit that precedes a rejoin is in flight or waiting for a retry.
     pub(super) fn is_committing_before_join(&self) -> bool {
         matches!(self.before_join, BeforeJoin::Asked | BeforeJoin::Again)
@@ -196,6 +213,8 @@ impl Member {
             awaits_metadata: None,
             last_coordinator: None,
             is_closed: false,
+            created_at: now,
+            subscribed_at: now,
             attempts: Attempts::default(),
         }
     }
@@ -341,6 +360,7 @@ impl Consumer {
         match &mut self.member {
             Some(member) if !member.is_closed => {
                 member.membership.subscribe(topics);
+                member.subscribed_at = now;
                 member.application.set_polling(true, now);
             }
             _ => {

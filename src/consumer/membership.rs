@@ -136,6 +136,9 @@ pub struct Membership {
     /// Whether the topic metadata has changed since the last assignment was computed.
     topics_differ: bool,
     events: Vec<RebalanceEvent>,
+    /// The times of the first and the latest JoinGroup request of the rebalance that is in progress.
+    join_requests: Option<(Time, Time)>,
+    last_rebalance: Option<(i32, (Time, Time))>,
 }
 
 impl Membership {
@@ -170,6 +173,8 @@ impl Membership {
             assignment_snapshot: None,
             topics_differ: false,
             events: Vec::new(),
+            join_requests: None,
+            last_rebalance: None,
         }
     }
 
@@ -177,6 +182,17 @@ impl Membership {
     /// regardless of when the consumer joins its group.
     pub fn made_at(self, now: Time) -> Membership {
         Membership { heartbeat_at: now + self.settings.heartbeat_interval, ..self }
+    }
+
+    /// Returns the times of the member's first and latest JoinGroup request in the rebalance that is in progress.
+    /// Kafka's metric `rebalance-latency-max` starts at the first.
+    pub fn join_requests(&self) -> Option<(Time, Time)> {
+        self.join_requests
+    }
+
+    /// Returns the generation of the member's last completed rebalance, and its [`Membership::join_requests`].
+    pub fn last_rebalance(&self) -> Option<(i32, (Time, Time))> {
+        self.last_rebalance
     }
 
     /// Marks the consumer as using manual assignment, so that it never joins the group.

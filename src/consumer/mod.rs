@@ -54,6 +54,7 @@ use crate::rules::position_validation::PositionValidation;
 use crate::time::{Micros, Time};
 use application::Processing;
 use member::Member;
+pub use record_offsets::record_ranges;
 use std::collections::BTreeSet;
 use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 
@@ -198,6 +199,16 @@ impl Consumer {
         let is_alone = self.member.as_ref().is_some_and(|member| member.looks_for_coordinator());
         all.extend(is_alone.then_some(Awaited::Coordinator));
         all
+    }
+
+    /// Returns the consumer's settings.
+    pub fn config(&self) -> &ConsumerConfig {
+        &self.config
+    }
+
+    /// Returns the partitions that the group or the application has assigned to the consumer.
+    pub fn assigned(&self) -> &[subscription_state::AssignedPartition] {
+        &self.subscriptions.partitions
     }
 
     /// Whether the consumer uses `isolation.level=read_committed`.

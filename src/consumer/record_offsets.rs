@@ -9,7 +9,7 @@ use std::ops::Range;
 
 /// Returns the ranges of consecutive offsets, from offset `from` on, at which a batch has records. Only a compacted
 /// batch is decoded.
-pub(super) fn record_ranges(batch: &RecordBatch, from: Offset) -> impl Iterator<Item = Range<Offset>> {
+pub fn record_ranges(batch: &RecordBatch, from: Offset) -> impl Iterator<Item = Range<Offset>> {
     let header = &batch.header;
     let is_complete = i64::from(header.records_count) == header.next_offset() - header.base_offset;
     let whole = from.max(header.base_offset)..header.next_offset();

@@ -8,6 +8,7 @@
 //! offset. Message formats before v2 have no leader epoch. With those formats, a new record at the offset of a lost
 //! record counts as the same record.
 
+use super::spans::Spans;
 use crate::world::nodes::{Nodes, Process};
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
@@ -168,36 +169,6 @@ impl Read {
         }
         own.add(start, end, records);
         self.once.add(start, end, records);
-    }
-}
-
-/// A set of offsets, stored as sorted ranges with gaps between them. Also holds the total number of records at those
-/// offsets.
-#[derive(Clone, Default, Debug)]
-struct Spans {
-    spans: Vec<(Offset, Offset)>,
-    count: u64,
-}
-
-impl Spans {
-    /// Returns the intersection of the offset range `start..end` with this set of offsets, as a list of ranges.
-    fn common(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
-        let first = self.spans.partition_point(|(_, to)| *to <= start);
-        let inside = self.spans[first..].iter().take_while(|(from, _)| *from < end);
-        inside.map(|(from, to)| ((*from).max(start), (*to).min(end))).collect()
-    }
-
-    /// Adds the offset range `start..end`, which contains `records` records. Records in ranges that were added earlier
-    /// are not counted again.
-    fn add(&mut self, start: Offset, end: Offset, records: u64) {
-        let known: u64 = self.common(start, end).iter().map(|(from, to)| (*to - *from) as u64).sum();
-        self.count += records.saturating_sub(known);
-        let first = self.spans.partition_point(|(_, to)| *to < start);
-        let touched = self.spans[first..].iter().take_while(|(from, _)| *from <= end).count();
-        let touching = &self.spans[first..first + touched];
-        let from = touching.first().map_or(start, |(from, _)| (*from).min(start));
-        let to = touching.last().map_or(end, |(_, to)| (*to).max(end));
-        self.spans.splice(first..first + touched, [(from, to)]);
     }
 }
 

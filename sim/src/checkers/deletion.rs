@@ -43,6 +43,7 @@ impl Checks {
             self.ledger.topic_is_deleted(partition);
             self.consumed.topic_is_deleted(partition);
             self.readers.topic_is_deleted(partition);
+            self.consumption.topic_is_deleted(partition);
             self.client_side.topic_is_deleted(partition);
             self.no_silent_gap.topic_is_deleted(partition);
             self.reset_for_cause.topic_is_deleted(partition);

@@ -26,6 +26,7 @@
 pub mod audit;
 pub mod client_side;
 pub mod consumed;
+pub(crate) mod consumption;
 mod deletion;
 pub mod excuse;
 pub(crate) mod external;
@@ -35,6 +36,7 @@ pub mod memory;
 pub(crate) mod not_judged;
 pub mod properties;
 mod replica_change;
+mod spans;
 mod stored_logs;
 #[cfg(test)]
 mod tests;
@@ -274,6 +276,7 @@ pub struct Checks {
     /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
     pub consumed: consumed::Consumed,
     readers: unread::Readers,
+    consumption: consumption::Consumption,
     deletions: deletion::Deletions,
     external: Box<external::External>,
     end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
@@ -306,6 +309,7 @@ impl Default for Checks {
             ledger: Ledger::default(),
             consumed: Default::default(),
             readers: Default::default(),
+            consumption: Default::default(),
             deletions: Default::default(),
             external: Box::default(),
             end_offset_monotone: Default::default(),
@@ -449,6 +453,7 @@ impl Checks {
             self.reset_for_cause.on_handed(*client, handed);
             self.at_least_once.on_handed(*client, handed);
             self.client_side.on_handed(*client, handed);
+            self.consumption.on_handed(*client, handed, nodes);
             if let Handed::Deletion(partition, before) = handed {
                 let ghost = self.history.ghost_mut(*partition);
                 ghost.ordered = ghost.ordered.max(*before);
@@ -472,6 +477,7 @@ impl Checks {
             if *life != LifeEvent::DiskDamaged {
                 self.no_silent_gap.on_process_event(*node);
                 self.reset_for_cause.on_process_event(*node);
+                self.consumption.on_process_event(*node);
             }
         }
         let (at, event) = (observed.at, observed.event);
@@ -563,6 +569,7 @@ impl Checks {
                 client_side,
                 consumed,
                 readers,
+                consumption,
                 ..
             } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings };
@@ -582,6 +589,7 @@ impl Checks {
             ledger.on_delivery(*node, delivery, at, history);
             readers.on_delivery(*node, &received[index].1, history, consumed, nodes);
             consumed.on_delivery(*node, &received[index].1, nodes);
+            consumption.on_delivery(*node, &received[index].1, history, ledger, nodes);
             let mut context = Context { at, event, nodes, ledger, force, findings };
             acked_durable::on_delivery(delivery, history, &mut context);
             producer_order::on_delivery(*node, delivery, history, &mut context);

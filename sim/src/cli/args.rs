@@ -144,6 +144,7 @@ A scenario file refers to the schema by a relative path in its first line: `\"$s
   trial run truncation/high-watermark --era 0.11.0 --zoom messages
   trial run truncation/high-watermark --era 0.10.2 --rule truncation=to-epoch-end
   trial run replication/min-isr --set min.insync.replicas=1
+  trial run groups/slow-record-rebalance-loop --summary
   trial run truncation/high-watermark --set broker-1.log.flush.interval.messages=1
   trial run replication/slow-follower --metrics
   trial run replication/slow-follower --chart UnderReplicatedPartitions,BytesInPerSec
@@ -177,6 +178,10 @@ pub struct Run {
     /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
+    /// Print only the summary of each run: what producers and consumers experienced, and the verdict. JSON output
+    /// and `--seeds` have no story in any case.
+    #[arg(long, conflicts_with_all = ["metrics", "chart", "timings", "zoom"])]
+    pub summary: bool,
     /// Collect broker and client metrics, and print them at the end under their Kafka names. If the scenario has a
     /// `machines` step, also chart the load of the brokers over time.
     #[arg(long, conflicts_with = "seeds")]
@@ -278,7 +283,7 @@ pub struct Sweep {
     /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// The output format: a table, one JSON object per value, or an HTML page with bar charts.
+    /// The output format.
     #[arg(long, value_enum, default_value = "text")]
     pub format: SweepFormat,
     /// The file for the HTML page, or `-` for standard output. By default the file is named after the scenario.
@@ -295,6 +300,10 @@ pub enum SweepFormat {
     Json,
     /// An HTML page with bar charts.
     Html,
+    /// The table in Markdown, without a limit on its width.
+    Markdown,
+    /// CSV with all figures, one row per run.
+    Csv,
 }
 
 /// Shrink a failing scenario to the smallest one that has the same failure.

@@ -5,7 +5,7 @@ use super::args::{Format, Run};
 use super::disks::Disks;
 use super::new::SCHEMA;
 use super::out::Out;
-use super::{Outcome, jobs, seeds, timings};
+use super::{Outcome, jobs, seeds, summary, timings};
 use crate::builtin;
 use crate::metrics;
 use crate::metrics::history::{chart_names, default_charts};
@@ -48,6 +48,9 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
         return seeds::run(arguments, &all, seeds.clone(), disks, out);
     }
     match &all[..] {
+        _ if arguments.summary && arguments.format == Format::Text => {
+            summary::run(arguments, &all, disks, out)
+        }
         [one] if is_one => story(arguments, one, disks, out),
         many => list(arguments, many, disks, out),
     }
@@ -192,7 +195,11 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
 /// reason in the file's `not_since` field.
 ///
 /// Returns `None` unless a step of the run failed and the run has no expected result (`demanded`).
-fn why_not<'a>(ready: &'a ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Option<&'a str> {
+pub fn why_not<'a>(
+    ready: &'a ValidScenario,
+    demanded: Option<&Verdict>,
+    result: &RunResult,
+) -> Option<&'a str> {
     let why = eras::why_not(ready.scenario(), &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
 }

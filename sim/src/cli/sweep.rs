@@ -5,14 +5,16 @@ use super::options::MOST_SEEDS;
 use super::out::Out;
 use super::run::identity;
 use super::view::{may_write, written};
-use super::{Outcome, jobs};
+use super::{Outcome, jobs, tables};
 use crate::scenario::eras;
 use crate::scenario::given;
 use crate::scenario::parse::read_with;
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{first_era, run_measured, seed_of};
-use crate::scenario::sweep::{Row, Sample, Spread, example, grid, text, text_of_seeds};
+use crate::scenario::sweep::{
+    Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
+};
 use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::trace::layout::{PAGE, wrapped};
 use crate::view::bars;
@@ -38,10 +40,30 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     for (name, _) in &arguments.set {
         given::belongs_to_somebody(&first.names, name, first_era(first))?;
     }
+    let seed = seed_of(first, arguments.which.seed);
     if let Some(seeds) = &arguments.seeds {
         return from_seeds(arguments, &all, &points, seeds.clone(), out);
     }
-    let seed = seed_of(first, arguments.which.seed);
+    if arguments.format == Format::Csv {
+        place(arguments)?;
+        let spread = |(ready, point): (&ValidScenario, &Vec<given::Given>)| {
+            Spread::new(
+                point.clone(),
+                vec![Sample::new(seed, run_measured(ready, first_era(ready), seed, false))],
+            )
+        };
+        let mut spreads = Vec::new();
+        jobs::in_order(
+            all.len(),
+            |index| spread((&all[index], &points[index])),
+            |spread| {
+                spreads.push(spread);
+                true
+            },
+        );
+        out.text(&tables::csv(&each_run(&spreads)));
+        return Ok(Outcome::AsExpected);
+    }
     if arguments.format == Format::Text {
         heading(first, &identity(first, first_era(first), seed), out);
     }
@@ -57,7 +79,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
         |row| {
             match arguments.format {
                 Format::Json => out.line(&row.json().to_string()),
-                Format::Text | Format::Html => rows.push(row),
+                _ => rows.push(row),
             }
             true
         },
@@ -67,6 +89,9 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
         out.line(&format!(
             "\nEach row is one run, with seed {seed}. Other seeds may differ: try --seeds 0..20."
         ));
+    }
+    if arguments.format == Format::Markdown {
+        markdown(first, &format!("Each row is one run, with seed {seed}."), &sheet_of(&rows), out);
     }
     if arguments.format == Format::Html {
         let about = identity(first, first_era(first), seed);
@@ -83,6 +108,17 @@ fn heading(first: &ValidScenario, identity: &str, out: &mut Out) {
     out.line(identity);
     wrapped(&first.scenario().title, PAGE).iter().for_each(|line| out.line(line));
     out.line("");
+}
+
+/// Prints a sweep as Markdown. `seeds` is a sentence about the seeds of the runs.
+fn markdown(first: &ValidScenario, seeds: &str, sheet: &Sheet, out: &mut Out) {
+    let (version, file, era) = (env!("CARGO_PKG_VERSION"), &first.parsed.source.name, first_era(first));
+    out.line(&format!("### {}\n", tables::markdown_text(&first.scenario().title)));
+    out.text(&tables::markdown(&sheet.rows));
+    let origin = format!("Simulated by trial {version} from {file}, as Kafka {era}. {seeds}");
+    for note in sheet.notes.iter().chain([&origin]) {
+        out.line(&format!("\n{}", tables::markdown_text(note)));
+    }
 }
 
 /// Runs `trial sweep --seeds`: runs the scenario with every combination of setting value and seed. For each value,
@@ -144,6 +180,16 @@ fn from_seeds(
             true
         },
     );
+    if arguments.format == Format::Csv {
+        out.text(&tables::csv(&each_run(&spreads)));
+    }
+    if arguments.format == Format::Markdown {
+        let note = format!(
+            "Each value ran with seeds {}..{}. The seed of the worst result follows in brackets.",
+            seeds.start, seeds.end
+        );
+        markdown(first, &note, &sheet_of_seeds(&spreads), out);
+    }
     if arguments.format == Format::Text {
         out.text(&text_of_seeds(&spreads));
         let mut note = format!(

@@ -5,9 +5,10 @@
 //! - The times of the thread pools and the length of the request queue are sampled every 100 ms
 //!   ([`Metrics::sample_machines`]). The moving averages and the totals of the run are computed from those samples.
 
-use super::histogram::{BiasedHistogram, Histogram};
+use super::histogram::BiasedHistogram;
 use super::meter::{Meter, MovingAverage, TICK};
 use super::{Metrics, Value};
+use crate::histogram::Histogram;
 use crate::load::{ByActivity, Measurement, RequestTimes, Usage};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;

@@ -11,7 +11,7 @@
 //! `TotalTimeMs.Produce.Mean`.
 
 mod broker;
-pub(crate) mod histogram;
+mod histogram;
 pub(crate) mod history;
 pub(crate) mod load;
 mod meter;

@@ -106,6 +106,12 @@ impl Readers {
         }
     }
 
+    /// Returns since when no member of a group has been reading a partition. Returns `None` if a member reads it now,
+    /// or if it was never assigned.
+    pub fn unread_since(&self, group: &Arc<str>, partition: TopicPartition) -> Option<Time> {
+        self.0.get(&(Arc::clone(group), partition))?.unread.since
+    }
+
     /// Returns the partitions that no member of a consumer group was reading for some time.
     pub fn unread(&self, now: Time) -> impl Iterator<Item = Unread> {
         self.0.iter().filter_map(move |((group, partition), reader)| {

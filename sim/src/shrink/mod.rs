@@ -175,9 +175,14 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
                     "the run stopped before the end of the scenario: {reason}",
                     reason = unmet.what
                 )),
-                None => problem.help(
-                    "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`)",
-                ),
+                None => problem.help(match gone.result.experience().stalls_in_words().first() {
+                    Some(stall) => format!(
+                        "{stall}. To treat a group without progress as a failure, add `\"in_force\": \
+                         [\"consumer-progress\"]` to the file"
+                    ),
+                    None => "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`)"
+                        .to_owned(),
+                }),
             }
         })?,
     };

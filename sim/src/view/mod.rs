@@ -21,7 +21,7 @@ use crate::checkers::Violation;
 use crate::moments::Moments;
 use crate::recording::compare::Played;
 use crate::recording::file::Recording;
-use crate::scenario::report::{in_full, is_broken, judged};
+use crate::scenario::report::{in_full, is_broken, judged, of_clients};
 use crate::scenario::run::RunResult;
 use crate::scenario::validate::ValidScenario;
 use crate::trace::audit_lines;
@@ -135,7 +135,7 @@ impl<'a> ViewModel<'a> {
             verdict: [vec![judged(result)], reasons].concat().join("\n"),
             in_full: in_full(result),
             is_broken: is_broken(result),
-            clients: result.figures.in_words(),
+            clients: of_clients(result).join("\n"),
             audit: audit_lines::rows(&result.audit),
         };
         let chain: BTreeMap<EventId, EventId> = (moments.first.0..)

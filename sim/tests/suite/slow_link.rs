@@ -135,7 +135,11 @@ fn a_sweep_shows_the_threshold() {
     let said = String::from_utf8(output.stdout).expect("the value is text");
     assert!(output.status.success(), "{said}");
     let row = |value: &str| {
-        said.lines().find(|line| line.starts_with(value)).expect("the value has a row").to_owned()
+        // A long verdict continues on indented lines.
+        let mut lines = said.lines().skip_while(|line| !line.starts_with(value));
+        let first = lines.next().expect("the value has a row");
+        let rest = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
+        std::iter::once(first).chain(rest).collect::<Vec<_>>().join(" ")
     };
     assert!(row("100000 ").ends_with("no promise was broken"), "{said}");
     assert!(row("1000000 ").ends_with("VIOLATES fetch-progress"), "{said}");

@@ -169,7 +169,7 @@ const CORE_LAYERS: &[&[&str]] = &[
 
 /// The architectural layers of `sim/src`, lowest first. A file may import from its own layer and from lower ones.
 const SIMULATOR_LAYERS: &[&[&str]] = &[
-    &["record_name", "tracing_log", "builtin"],
+    &["record_name", "tracing_log", "builtin", "histogram"],
     &["world/facts", "world/spec", "world/nodes", "world/control_plane"],
     &["disk"],
     &["kernel", "net", "load"],
@@ -404,11 +404,11 @@ fn every_about_line_fits_the_width_of_a_story() {
     nothing(found, "longer than a line of a story");
 }
 
-/// Checks that `trial run` prints at most 150 lines of 120 columns for each scenario. The lines of the `set-up:`
+/// Checks that `trial run` prints at most 155 lines of 120 columns for each scenario. The lines of the `set-up:`
 /// paragraph are not counted, because their number depends only on the scenario's settings.
 #[test]
-fn every_story_fits_150_lines_and_120_columns() {
-    const LINES: usize = 150;
+fn every_story_fits_155_lines_and_120_columns() {
+    const LINES: usize = 155;
     const COLUMNS: usize = 120;
     let snapshots = files("snapshots", "snap");
     let body = |text: &str| text.lines().skip(4).map(str::to_owned).collect::<Vec<String>>();

@@ -37,6 +37,7 @@ impl Membership {
             self.prepare_to_join();
         }
         self.transition_to(Phase::Rejoining);
+        self.join_requests.get_or_insert((now, now)).1 = now;
         self.waiting = Some(Waiting::Join);
         self.joined = self.topics.clone();
         Some(self.join_request().into())
@@ -206,6 +207,7 @@ impl Membership {
             return;
         }
         self.transition_to(Phase::Stable);
+        self.last_rebalance = self.join_requests.take().map(|times| (self.generation, times));
         self.rejoin_needed = false;
         self.reset_timers(now);
         self.heartbeat_at = self.heartbeat_at - std::mem::take(&mut self.ahead);

@@ -3,7 +3,7 @@
 use super::ONLY_A_WARNING;
 use crate::checkers::Violation;
 use crate::checkers::audit::Audit;
-use crate::figures::Figures;
+use crate::figures::{Experience, Figures};
 use crate::scenario::file::Verdict;
 use crate::scenario::problem::Problem;
 use crate::world::World;
@@ -68,6 +68,11 @@ impl RunResult {
     /// Returns the virtual time at the end of the run, in milliseconds. The time includes cluster startup.
     pub fn virtual_millis(&self) -> u64 {
         self.ended.millis()
+    }
+
+    /// Computes the latency of the run's producers, and the latency, lag and progress of its consumers.
+    pub(crate) fn experience(&self) -> Experience {
+        Experience::of(&self.world, &self.audit)
     }
 
     /// Returns a warning for each scenario step that had no effect in any of the scenario's Kafka releases. Such a step

@@ -4,6 +4,8 @@
 pub mod compare;
 pub mod course;
 pub mod decisive;
+#[cfg(test)]
+mod experience_tests;
 pub mod find;
 pub mod matrix;
 pub mod matrix_data;

@@ -7,6 +7,7 @@ mod removed;
 
 use super::setup;
 use crate::checkers::client_side::{anomalies, duplicates_and_disorder};
+use crate::figures::Experience;
 use crate::scenario::compare::{differences, fits};
 use crate::scenario::decisive::{differences as differences_of_eras, neighbours};
 use crate::scenario::file::{NOTHING_BROKEN, Verdict};
@@ -33,12 +34,26 @@ const ROOM_FOR_RULES: usize = 72;
 /// Formats the recorded events of a run as a readable timeline, followed by the run's property violations and lost
 /// records.
 pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
-    // The summary of the run first shows the effect on clients, and then the violated properties and lost records.
-    let missed = missed_by_readers(&result.audit).into_iter();
-    let mut verdict: Vec<String> = missed.map(|damage| format!("damage: {damage}")).collect();
-    verdict.push(format!("clients: {}", result.figures.in_words()));
-    verdict.extend(noticed_by_clients(result));
-    verdict.extend(removed::not_judged_lines(
+    let verdict = summary(result);
+    // The scenario's `lesson` sentence says what the scenario teaches. Print it only if the run went as the file
+    // describes. It may be wrong for a run with overridden settings, or for a run that ended early.
+    let is_as_told = result.unmet.is_none() && ready.set.is_empty();
+    let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
+    let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
+    let otherwise = neighbours(ready, result).into_iter();
+    let otherwise = otherwise.map(|(era, deciding)| deciding.of_neighbour(ready, &era));
+    render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
+}
+
+/// Returns the lines that end the story of a run: first the effect on clients, and then the verdict.
+pub(crate) fn summary(result: &RunResult) -> Vec<String> {
+    let experience = result.experience();
+    let damage = missed_by_readers(&result.audit).into_iter().chain(experience.stalls_in_words());
+    let mut lines: Vec<String> = damage.map(|damage| format!("damage: {damage}")).collect();
+    lines.push(format!("clients: {}", result.figures.in_words()));
+    lines.extend(experience.lines());
+    lines.extend(noticed_by_clients(result));
+    lines.extend(removed::not_judged_lines(
         &result.world.checks.not_judged(&result.world.nodes, result.ended),
     ));
     let mut judged = format!("verdict: {}", judged(result));
@@ -49,16 +64,21 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     if let Some(first) = reasons.next() {
         judged += &format!(": {first}");
     }
-    verdict.push(judged);
-    verdict.extend(reasons);
-    // The scenario's `lesson` sentence says what the scenario teaches. Print it only if the run went as the file
-    // describes. It may be wrong for a run with overridden settings, or for a run that ended early.
-    let is_as_told = result.unmet.is_none() && ready.set.is_empty();
-    let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
-    let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
-    let otherwise = neighbours(ready, result).into_iter();
-    let otherwise = otherwise.map(|(era, deciding)| deciding.of_neighbour(ready, &era));
-    render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
+    lines.push(judged);
+    lines.extend(reasons);
+    lines
+}
+
+/// Returns the figures of a run's producers and consumers as lines of text, starting with any reader that is stuck.
+pub(crate) fn of_clients(result: &RunResult) -> Vec<String> {
+    let experience = result.experience();
+    [
+        experience.stalls_in_words(),
+        vec![result.figures.in_words()],
+        experience.lines(),
+        result.figures.left_over(),
+    ]
+    .concat()
 }
 
 /// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
@@ -127,7 +147,8 @@ fn render_story(
 /// Summarises a run: the losses, the effect on clients, the violations, and whether it reached its end.
 pub fn in_full(result: &RunResult) -> String {
     let mut parts = missed_by_readers(&result.audit);
-    parts.push(summarise(result, [result.figures.damage(), result.figures.left_over()].concat()));
+    let damage = [result.experience().stuck_readers(), result.figures.damage(), result.figures.left_over()];
+    parts.push(summarise(result, damage.concat()));
     parts.join("; ")
 }
 
@@ -186,8 +207,14 @@ fn causes(result: &RunResult) -> Option<String> {
 /// Returns the statistics of a run as `(label, number)` pairs, for comparing runs with different seeds. Examples are
 /// the numbers of lost, failed and duplicate records.
 pub fn compared_by(result: &RunResult) -> Vec<(&'static str, u64)> {
+    numbers(result, &result.experience())
+}
+
+/// Returns what [`compared_by`] returns, for a run whose [`Experience`] is already computed.
+pub(crate) fn numbers(result: &RunResult, experience: &Experience) -> Vec<(&'static str, u64)> {
     let (duplicates, disorder) = duplicates_and_disorder(&result.world.checks);
     let mut numbers = result.figures.numbers();
+    numbers.extend(experience.numbers());
     numbers.extend([("duplicates", duplicates), ("records out of order", disorder)]);
     numbers
 }
@@ -439,6 +466,7 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "not_reached": result.not_reached.iter().map(in_json).collect::<Vec<_>>(),
         "only_elsewhere": result.only_elsewhere.iter().map(in_json).collect::<Vec<_>>(),
     });
+    result.experience().add_json(&mut object["clients"]);
     removed::add_json(&result.audit, &mut object);
     let not_judged = result.world.checks.not_judged(&result.world.nodes, result.ended).into_iter();
     object["not_judged"] = not_judged

@@ -23,7 +23,7 @@ fn run(ready: &ValidScenario, seed: u64) -> RunResult {
     run_measured(ready, &ready.eras[0], seed, false).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
-fn result(cluster: &str, steps: &str) -> RunResult {
+pub(super) fn result(cluster: &str, steps: &str) -> RunResult {
     run(&ready(cluster, steps, "", &[]), 0)
 }
 

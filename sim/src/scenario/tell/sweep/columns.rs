@@ -119,13 +119,16 @@ impl Column {
 }
 
 /// All columns of the table that compares runs with different settings, in display order.
-pub(super) const COLUMNS: [Column; 30] = [
+pub(super) const COLUMNS: [Column; 43] = [
     damage("lost", "records_lost", |came| Some(came.figures.lost)),
     damage("failed", "records_failed", |came| Some(came.figures.failed())),
     damage("unanswered", "records_unanswered", |came| {
         Some(came.figures.unanswered + came.figures.never_sent)
     })
     .means("records neither acknowledged nor failed when the run ended"),
+    trouble("no progress", "longest_stall_us", |came| Some(came.experience.longest_stall().0))
+        .time()
+        .means("how long a group or consumer has been stuck when the run ends; `trial run --summary` says why"),
     damage("longest wait", "longest_wait_us", |came| Some(came.figures.waited().0))
         .time()
         .means("the longest time from sending a record until it was written or failed"),
@@ -135,6 +138,11 @@ pub(super) const COLUMNS: [Column; 30] = [
     damage("written", "records_that_count", |came| Some(came.figures.committed()))
         .gain()
         .means("records written, excluding those in aborted and open transactions"),
+    trouble("max processing delay", "longest_processing_latency_us", |came| {
+        Some(came.experience.processing_latency.max()?.0)
+    })
+    .time()
+    .means("the longest time from a record's acknowledgement until it was processed or the run ended"),
     load("idle %", "handler_idle_percent", |came| Some(came.load()?.handlers.thousandths()? * 100))
         .rate()
         .gain()
@@ -171,6 +179,8 @@ pub(super) const COLUMNS: [Column; 30] = [
         .time()
         .means("the longest time for which a partition's ISR was smaller than min.insync.replicas"),
     detail("mean wait", "mean_wait_us", |came| came.figures.mean_wait.map(|wait| wait.0)).time(),
+    detail("median wait", "median_wait_us", |came| Some(came.experience.send_latency.quantile(500)?.0)).time(),
+    detail("p99 wait", "p99_wait_us", |came| Some(came.experience.send_latency.quantile(990)?.0)).time(),
     detail("per batch", "records_per_batch", |came| records_per_batch(came.story.batches))
         .rate()
         .gain()
@@ -180,7 +190,24 @@ pub(super) const COLUMNS: [Column; 30] = [
         (came.story.bytes + records / 2).checked_div(records)
     })
     .means("bytes sent per record, including the record's share of the batch header"),
-    detail("read/s", "read_per_second", |came| Some(per_second(came.story.read, came.lasted))).rate().gain(),
+    detail("read/s", "read_per_second", |came| Some(per_second(came.experience.total(|it| it.processed), came.lasted)))
+        .rate()
+        .gain()
+        .means("distinct records processed per second, summed over groups and consumers"),
+    detail("median processing delay", "median_processing_latency_us", |came| {
+        Some(came.experience.processing_latency.quantile(500)?.0)
+    })
+    .time()
+    .means("the median time from acknowledgement to processing"),
+    detail("p99 processing delay", "p99_processing_latency_us", |came| {
+        Some(came.experience.processing_latency.quantile(990)?.0)
+    })
+    .time()
+    .means("the 99th percentile of the time from acknowledgement to processing"),
+    detail("max lag", "highest_lag", |came| Some(came.experience.highest_lag()))
+        .means("the highest lag of a group or consumer in one partition"),
+    detail("rebalances", "rebalances", |came| Some(came.experience.total(|it| it.rebalances.count))),
+    detail("max rebalance", "longest_rebalance_us", |came| Some(came.experience.longest_rebalance().0)).time(),
     detail("resent", "records_sent_again", |came| Some(came.story.retried))
         .means("records that a producer sent again"),
     detail("time-outs", "connections_timed_out", |came| Some(came.story.timed_out))
@@ -190,6 +217,13 @@ pub(super) const COLUMNS: [Column; 30] = [
     trouble("not read", "records_not_read", |came| Some(came.figures.not_read()))
         .means("records that were written but that no consumer received"),
     trouble("read again", "records_read_more_than_once", |came| Some(came.figures.read_again)),
+    detail("not processed", "records_not_processed", |came| Some(came.experience.total(|it| it.unprocessed))),
+    trouble("skipped", "records_skipped", |came| Some(came.experience.total(|it| it.skipped)))
+        .means("acknowledged records that a group or consumer will never process"),
+    detail("processed twice", "records_processed_twice", |came| {
+        Some(came.experience.total(|it| it.processed_twice))
+    }),
+    trouble("commits failed", "commits_failed", |came| Some(came.figures.failed_commits.values().sum())),
     trouble("max readerless ms", "longest_unread_us", |came| Some(came.figures.unread().0))
         .time()
         .means("the longest period in which no consumer of a group was reading a partition"),

@@ -19,10 +19,12 @@ mod columns;
 mod sheet;
 mod spread;
 
+pub(crate) use sheet::Sheet;
 pub use spread::{Sample, Spread, example, text as text_of_seeds};
+pub(crate) use spread::{each_run, sheet_of_seeds};
 
 use crate::checkers::client_side::duplicates_and_disorder;
-use crate::figures::Figures;
+use crate::figures::{Experience, Figures};
 use crate::metrics::load::Totals;
 use crate::metrics::{IsrChanges, Story};
 use crate::scenario::given::Given;
@@ -101,6 +103,7 @@ struct Measured {
     story: Story,
     lasted: Micros,
     figures: Figures,
+    experience: Experience,
     /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
     noticed: (u64, u64),
     /// The name and load of the broker whose request handlers were least idle, if the scenario has a `machines` step.
@@ -117,6 +120,7 @@ impl Measured {
         Measured {
             lasted: result.ended.since(story.began),
             figures: result.figures.clone(),
+            experience: result.experience(),
             missed: left_the_file(result).cloned().collect(),
             noticed: duplicates_and_disorder(&result.world.checks),
             busiest: busiest.map(|(node, totals)| (result.world.nodes.name(node).to_owned(), totals.clone())),
@@ -124,6 +128,11 @@ impl Measured {
             json,
             story,
         }
+    }
+
+    /// Returns the run's verdict, preceded by the groups and consumers that are stuck.
+    fn after_stalls(&self, verdict: String) -> String {
+        [self.experience.stuck_readers(), vec![verdict]].concat().join("; ")
     }
 
     /// Returns the load of the busiest broker, or `None` if no `machines` step limited a broker's hardware.
@@ -146,7 +155,8 @@ impl Row {
                 return Row { given, verdict: format!("run aborted: {reason}"), came: None };
             }
         };
-        Row { given, verdict: judged(&result), came: Some(Measured::of(&result, json(&result))) }
+        let came = Measured::of(&result, json(&result));
+        Row { given, verdict: came.after_stalls(judged(&result)), came: Some(came) }
     }
 
     /// Returns one row of the table that compares settings as JSON: the overridden settings and the outcome of the run.
@@ -237,6 +247,12 @@ pub fn text(rows: &[Row]) -> String {
         (!missed.is_empty()).then_some((&row.given[..], String::new(), missed))
     });
     text + &left(missed)
+}
+
+/// Returns the table that [`text`] formats, without a limit on its width.
+pub(crate) fn sheet_of(rows: &[Row]) -> Sheet {
+    let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
+    Sheet::new(&names, &rows.iter().map(Row::line).collect::<Vec<_>>())
 }
 
 /// Formats a report of the scenario file's expectations that some runs did not meet. Each item of `runs` describes one

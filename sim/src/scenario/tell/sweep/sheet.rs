@@ -175,6 +175,31 @@ impl Choice<'_> {
 
 /// Formats the table that compares runs with different settings, followed by an explanation of its columns.
 pub(super) fn text(names: &[String], lines: &[Line]) -> String {
+    let mut choice = choose(names, lines);
+    choice.fit();
+    let rows = choice.rows();
+    let mut text = table(&rows, &[rows[0].len() - 1]);
+    for note in choice.notes() {
+        text += &wrapped(&note, PAGE).iter().map(|line| format!("{line}\n")).collect::<String>();
+    }
+    text
+}
+
+/// The rows of the table that compares settings and the notes below it, without a limit on the width.
+pub(crate) struct Sheet {
+    pub rows: Vec<Vec<String>>,
+    pub notes: Vec<String>,
+}
+
+impl Sheet {
+    pub(super) fn new(names: &[String], lines: &[Line]) -> Sheet {
+        let choice = choose(names, lines);
+        Sheet { rows: choice.rows(), notes: choice.notes() }
+    }
+}
+
+/// Chooses the columns by their values.
+fn choose<'a>(names: &'a [String], lines: &'a [Line]) -> Choice<'a> {
     let mut choice = Choice {
         names,
         lines,
@@ -194,11 +219,5 @@ pub(super) fn text(names: &[String], lines: &[Line]) -> String {
             Visibility::WithMachines => choice.shown.push(place),
         }
     }
-    choice.fit();
-    let rows = choice.rows();
-    let mut text = table(&rows, &[rows[0].len() - 1]);
-    for note in choice.notes() {
-        text += &wrapped(&note, PAGE).iter().map(|line| format!("{line}\n")).collect::<String>();
-    }
-    text
+    choice
 }

@@ -29,7 +29,12 @@ impl Sample {
             Ok(result) => {
                 let came = Measured::of(&result, Json::Null);
                 let figures = COLUMNS.iter().map(|column| (column.value)(&came)).collect();
-                Sample { seed, figures: Some(figures), verdict: judged_alike(&result), missed: came.missed }
+                Sample {
+                    seed,
+                    figures: Some(figures),
+                    verdict: came.after_stalls(judged_alike(&result)),
+                    missed: came.missed,
+                }
             }
             Err(aborted) => {
                 let reason = &aborted.problem.what;
@@ -215,6 +220,34 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
         Some((&spread.given[..], if column.is_gain { range.seed_of_least } else { range.seed_of_most }))
     };
     COLUMNS.iter().enumerate().find_map(furthest)
+}
+
+/// Returns the table that [`text`] formats, without a limit on its width.
+pub(crate) fn sheet_of_seeds(spreads: &[Spread]) -> sheet::Sheet {
+    let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
+    sheet::Sheet::new(&names, &spreads.iter().flat_map(Spread::lines).collect::<Vec<_>>())
+}
+
+/// Returns a heading and one row for each run, with all figures under their JSON keys. A cell is empty if there was
+/// nothing to measure.
+pub(crate) fn each_run(spreads: &[Spread]) -> Vec<Vec<String>> {
+    let mut head = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
+    head.extend(["seed", "verdict", "as_the_file_expects"].map(str::to_owned));
+    head.extend(COLUMNS.iter().map(|column| column.key.to_owned()));
+    let mut rows = vec![head];
+    for (spread, sample) in
+        spreads.iter().flat_map(|spread| spread.samples.iter().map(move |it| (spread, it)))
+    {
+        let mut row: Vec<String> = spread.given.iter().map(|(_, value)| value.clone()).collect();
+        let is_as_expected = sample.figures.is_some() && sample.missed.is_empty();
+        row.extend([sample.seed.to_string(), sample.verdict.clone(), is_as_expected.to_string()]);
+        let cell = |(place, column): (usize, &Column)| {
+            Some(column.json(Some(sample.figures.as_ref()?[place]?)).to_string())
+        };
+        row.extend(COLUMNS.iter().enumerate().map(|column| cell(column).unwrap_or_default()));
+        rows.push(row);
+    }
+    rows
 }
 
 /// Formats the table that compares settings over many seeds. Below the table, explains its columns and lists the

@@ -1,0 +1,81 @@
+//! A set of offsets that is stored as ranges.
+
+use kafka::ids::Offset;
+
+/// A set of offsets, stored as sorted ranges with gaps between them. Also holds the total number of records at those
+/// offsets.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Spans {
+    pub spans: Vec<(Offset, Offset)>,
+    pub count: u64,
+}
+
+impl Spans {
+    /// Returns the intersection of the offset range `start..end` with this set of offsets, as a list of ranges.
+    pub fn common(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
+        let first = self.spans.partition_point(|(_, to)| *to <= start);
+        let inside = self.spans[first..].iter().take_while(|(from, _)| *from < end);
+        inside.map(|(from, to)| ((*from).max(start), (*to).min(end))).collect()
+    }
+
+    /// Adds the offset range `start..end`, which contains `records` records. Records in ranges that were added earlier
+    /// are not counted again.
+    pub fn add(&mut self, start: Offset, end: Offset, records: u64) {
+        let known: u64 = self.common(start, end).iter().map(|(from, to)| (*to - *from) as u64).sum();
+        self.count += records.saturating_sub(known);
+        let first = self.spans.partition_point(|(_, to)| *to < start);
+        let touched = self.spans[first..].iter().take_while(|(from, _)| *from <= end).count();
+        let touching = &self.spans[first..first + touched];
+        let from = touching.first().map_or(start, |(from, _)| (*from).min(start));
+        let to = touching.last().map_or(end, |(_, to)| (*to).max(end));
+        self.spans.splice(first..first + touched, [(from, to)]);
+    }
+
+    /// Returns the parts of the offset range `start..end` that are not in this set.
+    pub fn missing(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
+        let (mut missing, mut next) = (Vec::new(), start);
+        for (from, to) in self.common(start, end).into_iter().chain([(end, end)]) {
+            if next < from {
+                missing.push((next, from));
+            }
+            next = to;
+        }
+        missing
+    }
+
+    /// Returns the lowest offset from `offset` on that is not in this set.
+    pub fn next_missing(&self, offset: Offset) -> Offset {
+        let span = self.spans.get(self.spans.partition_point(|(_, to)| *to <= offset));
+        span.filter(|(from, _)| *from <= offset).map_or(offset, |(_, to)| *to)
+    }
+
+    /// Removes the offset range `start..end`. The number of records does not change.
+    pub fn remove(&mut self, start: Offset, end: Offset) {
+        let first = self.spans.partition_point(|(_, to)| *to <= start);
+        let touched = self.spans[first..].iter().take_while(|(from, _)| *from < end).count();
+        let touching = self.spans[first..first + touched].iter();
+        let rest =
+            touching.flat_map(|(from, to)| [(*from, start), (end, *to)]).filter(|(from, to)| from < to);
+        self.spans.splice(first..first + touched, rest.collect::<Vec<_>>());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_offsets_lie_before_between_and_after_the_spans() {
+        let mut set = Spans::default();
+        set.add(Offset(2), Offset(4), 2);
+        set.add(Offset(6), Offset(9), 3);
+        let missing = |set: &Spans, start, end| -> Vec<_> {
+            set.missing(Offset(start), Offset(end)).iter().map(|(from, to)| (from.0, to.0)).collect()
+        };
+        assert_eq!(missing(&set, 0, 10), [(0, 2), (4, 6), (9, 10)]);
+        assert_eq!((missing(&set, 2, 4), missing(&set, 3, 7)), (vec![], vec![(4, 6)]));
+        assert_eq!([1, 2, 4, 8].map(|offset| set.next_missing(Offset(offset)).0), [1, 4, 4, 9]);
+        set.remove(Offset(3), Offset(7));
+        assert_eq!(missing(&set, 0, 10), [(0, 2), (3, 7), (9, 10)]);
+    }
+}
