@@ -11,6 +11,8 @@ use crate::explore::parts::{Finished, Part, Search, finished_before};
 use crate::explore::report;
 use crate::explore::search::{Mismatch, Summary, twice};
 use crate::explore::trial::{self, Question};
+use crate::explore::worst::WorstFigures;
+use crate::scenario::file::Scenario;
 use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::first_era;
@@ -28,7 +30,7 @@ const TRIALS: u64 = 1000;
 const FILES_OF_A_KIND: u64 = 10;
 
 /// Builds the parameters of a series of random test runs from the arguments of `trial explore`.
-fn question(arguments: &Explore) -> Result<Question, Problem> {
+fn question(arguments: &Explore, out: &Out) -> Result<Question, Problem> {
     let Explore { profile, property, .. } = arguments;
     // Read the `--cluster` scenario file only once: it may be a pipe, which cannot be read a second time.
     let read = |file: &String| parse(Source::read(Path::new(file))?);
@@ -39,17 +41,34 @@ fn question(arguments: &Explore) -> Result<Question, Problem> {
         (None, None) => "3.9".to_owned(),
     };
     let question = Question::read(&era, &arguments.overrides.rule, profile, property)?;
+    let ignored = own.as_ref().and_then(|parsed| ignored_applications(&parsed.scenario));
     let own = own.zip(arguments.cluster.as_ref());
     let cluster = own
         .map(|(parsed, file)| Own::of_for(parsed, file, &question.era, question.any_profile()))
         .transpose()?;
-    question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })
+    let question = question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })?;
+    out.warnings(ignored.as_slice());
+    Ok(question)
+}
+
+/// Returns a warning if a `--cluster` file has steps that start applications, because trials do not run those steps.
+fn ignored_applications(scenario: &Scenario) -> Option<String> {
+    let has = |verb: &&str| scenario.steps.iter().any(|step| step.bare().verb() == *verb);
+    let verbs = ["transform", "subscribe", "consume", "workload"].into_iter().filter(has);
+    let verbs: Vec<String> = verbs.map(|verb| format!("`{verb}`")).collect();
+    (!verbs.is_empty()).then(|| {
+        format!(
+            "warning: the trials DO NOT RUN the file's {} steps. They use its cluster and clients, with a generated \
+             workload",
+            verbs.join(" and ")
+        )
+    })
 }
 
 /// Runs `trial explore`.
 pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let Explore { seed, during, part, ref found, .. } = *arguments;
-    let question = question(arguments)?;
+    let question = question(arguments, out)?;
     for note in question.notes() {
         out.error(&format!("note: {note}\n"));
     }
@@ -84,17 +103,20 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let count = own.share_of(trials.unwrap_or(seeds_left));
     let threads = arguments.workers.jobs;
     let jobs = Jobs { count: usize::try_from(count).unwrap_or(usize::MAX), threads, at_most: during, stop };
-    let (mut summary, millis, differing) = run_trials(arguments, &question, &jobs, files.as_mut(), out);
+    let (mut summary, worst, millis, differing) =
+        run_trials(arguments, &question, &jobs, files.as_mut(), out);
     let refused = files.and_then(|files| files.close(&mut summary));
     let interrupted = stop.load(Ordering::Relaxed) && summary.trials < count;
     if text {
         out.line("");
         out.text(&report::summary(&summary, millis));
+        out.text(&worst.text());
         if arguments.coverage {
             out.text(&report::coverage(&question, &summary.coverage));
         }
     } else {
         let mut all = report::summary_json(&question, &summary, millis);
+        worst.add_json(&mut all);
         all["interrupted"] = interrupted.into();
         out.line(&all.to_string());
     }
@@ -123,7 +145,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         return Ok(Outcome::Interrupted);
     }
     if part.is_some() {
-        Finished { search, number: own.number, millis, summary }.write(found)?;
+        Finished { search, number: own.number, millis, summary }.write_with(&worst, found)?;
         if text {
             out.line(&format!(
                 "\n{search_part} has finished; run `trial sum` on the directory {directory} to combine the results of all parts",
@@ -135,29 +157,34 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Runs the trials (random test runs), and prints those that fail. Returns the summary, the elapsed milliseconds, and
-/// (with `--twice`) the first trial whose two runs differed.
+/// Runs the trials (random test runs), and prints those that fail. Returns the summary, the worst client figures, the
+/// elapsed milliseconds, and (with `--twice`) the first trial whose two runs differed.
 fn run_trials(
     arguments: &Explore,
     question: &Question,
     jobs: &Jobs<'_>,
     mut files: Option<&mut Files>,
     out: &mut Out,
-) -> (Summary, u64, Option<Mismatch>) {
-    let (mut summary, mut differing) = (Summary::default(), None);
+) -> (Summary, WorstFigures, u64, Option<Mismatch>) {
+    let (mut summary, mut worst, mut differing) = (Summary::default(), WorstFigures::default(), None);
     let trial = |index| {
         let seed = arguments.seed + arguments.part.unwrap_or(Part::WHOLE).in_whole(index as u64);
-        if arguments.twice { twice(question, seed) } else { Ok(question.attributed_trial(seed)) }
+        if arguments.twice {
+            return twice(question, seed).map(|outcome| (outcome, WorstFigures::default()));
+        }
+        let (outcome, figures) = question.measured_trial(seed);
+        Ok((question.attributed(outcome), figures))
     };
     let elapsed = in_parallel(jobs, trial, |result, bar| {
-        let outcome = match result {
-            Ok(outcome) => outcome,
+        let (outcome, figures) = match result {
+            Ok(trial) => trial,
             Err(mismatch) => {
                 differing = Some(mismatch);
                 return false;
             }
         };
         let alike = summary.take(&outcome);
+        worst.add(&figures);
         let (event_count, failed_runs) = (summary.events, summary.failing);
         bar.set_message(format!("{event_count} events simulated, {failed_runs} random runs failed"));
         if let Some(files) = &mut files
@@ -178,7 +205,7 @@ fn run_trials(
         // Stop running trials (random test runs) if standard output cannot be written.
         out.lost().is_none()
     });
-    (summary, elapsed.as_millis() as u64, differing)
+    (summary, worst, elapsed.as_millis() as u64, differing)
 }
 
 /// Returns the output line for a trial (random test run) that failed, or `None` if the trial passed.

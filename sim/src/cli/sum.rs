@@ -34,12 +34,13 @@ pub struct Sum {
 
 /// Runs `trial sum`.
 pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
-    let sum = parts::Sum::of(&arguments.found)?;
+    let (sum, worst) = parts::Sum::with_figures(&arguments.found)?;
     let parts::Sum { search, summary, millis, longest_millis, missing } = &sum;
     let (question, parts) = (search.question()?, search.parts);
     match arguments.format {
         Format::Json => {
             let mut all = report::summary_json(&question, summary, *millis);
+            worst.add_json(&mut all);
             all["parts"] = json!(parts);
             all["missing_parts"] = json!(missing);
             all["longest_part_millis"] = json!(longest_millis);
@@ -57,6 +58,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
                 longest_time = seconds(longest_millis),
             ));
             out.text(&report::summary(summary, *millis));
+            out.text(&worst.text());
             if arguments.coverage {
                 out.text(&report::coverage(&question, &summary.coverage));
             }

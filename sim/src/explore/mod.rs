@@ -40,3 +40,4 @@ mod transactions;
 mod transforms;
 pub mod trial;
 pub mod workload;
+pub(crate) mod worst;

@@ -21,6 +21,7 @@ use super::line::{self, Line};
 use super::plan::{self, Drawn, Generation};
 use super::profile::{AnyProfile, FaultKind, Profile};
 use super::quorum;
+use super::worst::WorstFigures;
 use crate::checkers::excuse::{Excuse, excuses};
 use crate::checkers::transactions::Count;
 use crate::checkers::{PROPERTIES, Violation};
@@ -274,22 +275,27 @@ impl Question {
 
     /// Generates and runs the random test for a seed. If the test fails, looks for the causes.
     pub fn attributed_trial(&self, seed: u64) -> Outcome {
-        self.explained(seed, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
+        self.attributed(self.trial(seed))
+    }
+
+    /// Looks for the causes of a trial's failure, if it has one.
+    pub(crate) fn attributed(&self, outcome: Outcome) -> Outcome {
+        self.explained(outcome, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
     }
 
     /// Generates and runs the random test for a seed. If the test fails, first reruns it with the behaviour of the
     /// newest Kafka release. Looks for the causes, like [`Question::attributed_trial`], only if that rerun does not
     /// pass.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
-        self.explained(seed, unless_fixed)
+        self.explained(self.trial(seed), unless_fixed)
     }
 
     fn explained(
         &self,
-        seed: u64,
+        mut outcome: Outcome,
         why: impl FnOnce(&Case, &[&'static str], Judge<'_>) -> Option<Attribution>,
     ) -> Outcome {
-        let mut outcome = self.trial(seed);
+        let seed = outcome.seed;
         if let Some(failure) = &mut outcome.failure {
             // Give the whole generated scenario to the search for the failure's cause. The search reruns it with the
             // behaviour of other Kafka releases. Such a rerun may need a step that the failing run skipped.
@@ -301,7 +307,17 @@ impl Question {
 
     /// Generates and runs the random test for a seed. If the callback `other` is given, it can inspect the simulated
     /// cluster during the run. It must return true, because false stops the run.
-    pub fn trial_watched(&self, seed: u64, mut other: Option<Onlooker<'_>>) -> Outcome {
+    pub fn trial_watched(&self, seed: u64, other: Option<Onlooker<'_>>) -> Outcome {
+        self.run_trial(seed, other).0
+    }
+
+    /// Generates and runs the random test for a seed, and also returns its client figures.
+    pub(crate) fn measured_trial(&self, seed: u64) -> (Outcome, WorstFigures) {
+        let (outcome, result) = self.run_trial(seed, None);
+        (outcome, WorstFigures::of(&result))
+    }
+
+    fn run_trial(&self, seed: u64, mut other: Option<Onlooker<'_>>) -> (Outcome, RunResult) {
         let (drawn, ready) = self.plan(seed);
         let moves = RefCell::new(Moves::default());
         let mut onlooker = |world: &World| {
@@ -333,7 +349,7 @@ impl Question {
         let records = (result.figures.wanted(), result.figures.really_written());
         let quorum = result.world.checks.quorum_figures();
         let transactions = result.world.checks.ledger.transactions.count();
-        Outcome {
+        let outcome = Outcome {
             seed,
             hash,
             events,
@@ -345,7 +361,8 @@ impl Question {
             transactions,
             coverage,
             failure,
-        }
+        };
+        (outcome, result)
     }
 
     /// Returns the properties that a run violates. If the user has selected properties to check, only those are

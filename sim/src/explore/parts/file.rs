@@ -13,6 +13,7 @@ use crate::explore::found::write_whole;
 use crate::explore::profile::FaultKind;
 use crate::explore::search::{Kind, Shortest, Summary};
 use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS};
+use crate::explore::worst::WorstFigures;
 use crate::scenario::file::DeclaredLoss;
 use crate::scenario::problem::Problem;
 use crate::scenario::validate::note_names;
@@ -60,9 +61,15 @@ impl Finished {
     /// # Errors
     /// If the file cannot be written.
     pub fn write(&self, folder: &Path) -> Result<(), Problem> {
+        self.write_with(&WorstFigures::default(), folder)
+    }
+
+    /// Writes the result together with the worst client figures of the test runs.
+    pub(crate) fn write_with(&self, worst: &WorstFigures, folder: &Path) -> Result<(), Problem> {
         let Finished { search, number, millis, summary } = self;
-        let content =
-            json!({ "search": search, "number": number, "millis": millis, "summary": summary.store() });
+        let content = json!({
+            "search": search, "number": number, "millis": millis, "summary": summary.store(), "worst": worst,
+        });
         let file =
             json!({ "format": FORMAT, "trial": BUILD, "checksum": checksum(&content), "content": content });
         write_whole(
@@ -76,6 +83,11 @@ impl Finished {
     /// # Errors
     /// If the file cannot be read, is corrupt, or was written by a different build of Trial.
     pub fn read(path: &Path) -> Result<Finished, Problem> {
+        Finished::read_with_figures(path).map(|(finished, _)| finished)
+    }
+
+    /// Reads a result file with its worst client figures. A file of an earlier build has none.
+    pub(super) fn read_with_figures(path: &Path) -> Result<(Finished, WorstFigures), Problem> {
         let result_file = path.display();
         let damaged = || {
             Problem::new(format!("{result_file} is damaged"))
@@ -101,7 +113,8 @@ impl Finished {
             ));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
-        content.and_then(Finished::load).ok_or_else(damaged)
+        let worst = Option::<WorstFigures>::deserialize(&file["content"]["worst"]).ok();
+        content.and_then(Finished::load).zip(worst.map(Option::unwrap_or_default)).ok_or_else(damaged)
     }
 
     fn load(content: &Value) -> Option<Finished> {

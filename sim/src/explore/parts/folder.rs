@@ -5,6 +5,7 @@ use super::file::{Finished, NAMED, path_of};
 use super::place::Part;
 use super::search::Search;
 use crate::explore::search::Summary;
+use crate::explore::worst::WorstFigures;
 use crate::scenario::problem::Problem;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -31,6 +32,11 @@ impl Sum {
     /// # Errors
     /// If the folder has no result file, a file cannot be read, or the files belong to different `trial explore` runs.
     pub fn of(folder: &Path) -> Result<Sum, Problem> {
+        Sum::with_figures(folder).map(|(sum, _)| sum)
+    }
+
+    /// Combines the result files as [`Sum::of`] does, and also their worst client figures.
+    pub(crate) fn with_figures(folder: &Path) -> Result<(Sum, WorstFigures), Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
             Problem::new(format!(
@@ -42,15 +48,17 @@ impl Sum {
         let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect();
         let mut sum = Sum { search, summary: Summary::default(), millis: 0, longest_millis: 0, missing };
+        let mut worst = WorstFigures::default();
         for path in &files {
-            let part = part_of(&sum.search, &first.display().to_string(), path)?;
+            let (part, figures) = part_of(&sum.search, &first.display().to_string(), path)?;
             if sum.missing.remove(&part.number) {
                 sum.summary.add(&part.summary);
+                worst.add(&figures);
                 sum.millis += part.millis;
                 sum.longest_millis = sum.longest_millis.max(part.millis);
             }
         }
-        Ok(sum)
+        Ok((sum, worst))
     }
 
     /// Formats the numbers of the unfinished parts of a split `trial explore` run, in the syntax of job schedulers:
@@ -84,9 +92,9 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
 
 /// Reads the result file at `path`, and checks that it was written by a `trial explore` run with the parameters
 /// `search`. `search_name` describes the expected run in the error message.
-fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<Finished, Problem> {
-    let part = Finished::read(path)?;
-    let Some((own_option, other_option)) = search.difference(&part.search) else { return Ok(part) };
+fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<(Finished, WorstFigures), Problem> {
+    let part = Finished::read_with_figures(path)?;
+    let Some((own_option, other_option)) = search.difference(&part.0.search) else { return Ok(part) };
     let file = path.display();
     Err(Problem::new(format!(
         "{file} is the result of a different `trial explore` search: it has {other_option}, but \
