@@ -4,18 +4,20 @@ use super::args::{Eras, Format};
 use super::out::Out;
 use super::{Outcome, jobs};
 use crate::builtin;
+use crate::scenario::cluster::ControllerKind;
 use crate::scenario::decisive;
-use crate::scenario::eras;
-use crate::scenario::parse;
+use crate::scenario::eras::{self, has_quorum};
+use crate::scenario::parse::{self, Parsed};
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, first_era, run as run_trial, seed_of};
 use crate::scenario::source::Source;
 use crate::scenario::validate::validate_with;
 use crate::trace::layout::{page, wrapped};
-use crate::upgrade::{Upgrade, effect, json, stories, text};
+use crate::upgrade::{Upgrade, effect, json, stories, text_with, worse_json, worse_stories};
 use kafka::era::{Era, RELEASES, Release};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Parses a first argument such as `2.8.0..3.9.2` as two releases. Returns `None` if the argument is a file name.
 pub fn releases(arguments: &[PathBuf]) -> Option<Result<(Release, Release), Problem>> {
@@ -60,10 +62,14 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
     let upgrade = Upgrade::between(from, to);
     let files = &arguments.files[1..];
     if files.is_empty() {
-        let stories = jobs::with_spinner("finding scenarios that this upgrade affects", || stories(&upgrade));
+        let find = || (stories(&upgrade), worse_stories(from, to));
+        let (stories, worse) = jobs::with_spinner("finding scenarios that this upgrade affects", find);
         match arguments.format {
-            Format::Json => json(&upgrade, &stories).iter().for_each(|one| out.line(&one.to_string())),
-            Format::Text => out.text(&text(&upgrade, &stories, arguments.all)),
+            Format::Json => {
+                let all = json(&upgrade, &stories).into_iter().chain(worse.iter().map(worse_json));
+                all.for_each(|one| out.line(&one.to_string()));
+            }
+            Format::Text => out.text(&text_with(&upgrade, &stories, &worse, arguments.all)),
         }
         return Ok(Outcome::AsExpected);
     }
@@ -77,12 +83,23 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
 fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) -> Result<(), Problem> {
     // Read the scenario file only once for both releases: it may be a pipe, which cannot be read a second time.
     let parsed = parse::to_run(Source::read(file)?)?;
-    let in_release = |release: Release| -> Result<_, Problem> {
+    let in_release = |parsed: &Parsed, release: Release| -> Result<_, Problem> {
         let ready = validate_with(parsed.clone(), Some(&Era::of(release)), &[], &arguments.settings.set)?;
         let result = run_trial(&ready, first_era(&ready), seed_of(&ready, None), true)?;
         Ok((ready, result))
     };
-    let ((old, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
+    let ((old, before), (ready, after)) =
+        (in_release(&parsed, upgrade.from)?, in_release(&parsed, upgrade.to)?);
+    // If only one release uses ZooKeeper, run that release with KRaft too, to separate the effect of the migration.
+    let uses_kraft = |result: &RunResult| has_quorum(&parsed.scenario, &result.era);
+    let migrates = uses_kraft(&before) != uses_kraft(&after);
+    let with_kraft = migrates.then(|| {
+        let mut kraft = parsed.clone();
+        Arc::make_mut(&mut kraft.scenario).cluster.controller = ControllerKind::KRaft;
+        in_release(&kraft, upgrade.from.min(upgrade.to)).ok().map(|(_, result)| result)
+    });
+    let with_kraft = with_kraft.flatten().filter(|result| result.unmet.is_none());
+    let control_plane = |result: &RunResult| if uses_kraft(result) { "KRaft" } else { "ZooKeeper" };
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
@@ -106,6 +123,8 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         out.line(&serde_json::json!({
             "scenario": ready.parsed.source.name,
             "runs": both.iter().map(|result| report::json(&ready, result, None)).collect::<Vec<_>>(),
+            "control_planes": both.iter().map(control_plane).collect::<Vec<_>>(),
+            "run_with_kraft": with_kraft.as_ref().map(|result| report::json(&ready, result, None)),
             "because_of": deciding.iter().map(|rule| serde_json::json!({ "rule": rule, "numbers": numbers(rule) })).collect::<Vec<_>>(),
         }).to_string());
         return Ok(());
@@ -115,10 +134,25 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     };
     say(0, &format!("{}: {}", ready.parsed.source.name, ready.scenario().title));
     let came = |result: &RunResult| (report::judged(result), result.figures.in_words());
-    for result in &both {
-        let (judged, clients) = came(result);
-        say(2, &format!("{}  {judged}", result.era));
-        say(4, &format!("clients: {clients}"));
+    let runs = both.iter().map(|result| (result, control_plane(result)));
+    for (result, control_plane) in runs.chain(with_kraft.iter().map(|result| (result, "KRaft"))) {
+        say(2, &format!("{} with {control_plane}  {}", result.era, report::judged(result)));
+        report::of_clients(result).iter().for_each(|line| say(4, line));
+    }
+    if migrates {
+        let advice = match with_kraft {
+            Some(_) => {
+                "If your cluster already uses KRaft, compare the two runs with KRaft, and add \
+                 `\"controller\": \"kraft\"` to the file's `cluster`"
+            }
+            None => "The scenario does not run with KRaft in the older release",
+        };
+        say(
+            2,
+            &format!(
+                "This compares ZooKeeper with KRaft, so a difference may come from the migration and not from the release. {advice}."
+            ),
+        );
     }
     match (found.first(), effect) {
         (Some((.., deciding)), _) => say(2, &deciding.between_eras(&ready, &both[0].era, &both[1].era)),
@@ -136,6 +170,9 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
             };
             let new_release = &upgrade.to;
             say(2, &format!("The result for clients is {better_or_worse} in {new_release}. {explanation}."));
+        }
+        (None, None) if both.iter().any(|result| result.unmet.is_some()) => {
+            say(2, "The results cannot be compared, because a run did not go as the scenario file describes.")
         }
         (None, None) if came(&both[0]) == came(&both[1]) => {
             say(2, "The result is the same in both releases.")

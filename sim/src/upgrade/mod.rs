@@ -5,19 +5,26 @@
 //! 2. `stories` looks for a built-in scenario that demonstrates each change. It runs the scenario in both releases, and
 //!    then again with only the changed behaviour taken from the other release. The report names the scenario only if
 //!    these runs show that the change causes a different result.
-//! 3. `report` formats the result as text or JSON.
+//! 3. `worse` finds the built-in scenarios that end worse after the upgrade, whatever the cause.
+//! 4. `report` formats the result as text or JSON.
 
 mod report;
 mod stories;
+mod worse;
 
 pub use report::{json, text};
 pub(crate) use stories::effect;
 pub use stories::{Seen, stories};
+pub(crate) use {
+    report::{text_with, worse_json},
+    worse::worse_stories,
+};
 
 use kafka::config::{ConfigKind, DefaultValue, Definition};
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::{RuleValue, Rules, quorum};
+use std::collections::BTreeSet;
 
 /// The differences between two releases. If `to` is older than `from`, they describe a downgrade.
 #[derive(Clone, Debug)]
@@ -64,6 +71,14 @@ pub struct Setting {
 
 const KINDS: [ConfigKind; 4] =
     [ConfigKind::Broker, ConfigKind::Topic, ConfigKind::Producer, ConfigKind::Consumer];
+
+/// Returns the comma-separated entries of a default value, sorted.
+fn entries(default: Option<DefaultValue>) -> Option<BTreeSet<&'static str>> {
+    match default? {
+        DefaultValue::Value(value) => Some(value.split(',').collect()),
+        DefaultValue::Null | DefaultValue::Required => Some(BTreeSet::new()),
+    }
+}
 
 impl Upgrade {
     /// Compares two Kafka releases, and returns what changes in an upgrade from `from` to `to`: bugs, other behaviour
@@ -113,7 +128,13 @@ impl Upgrade {
         }
         let defaults = |(kind, definition): (ConfigKind, &'static Definition)| {
             let (before, after) = (definition.default_in(from), definition.default_in(to));
-            (before != after).then_some(Setting { kind, name: definition.name, before, after })
+            let is_reordered = definition.name.ends_with(".map") && entries(before) == entries(after);
+            (before != after && !is_reordered).then_some(Setting {
+                kind,
+                name: definition.name,
+                before,
+                after,
+            })
         };
         let all = KINDS.into_iter().flat_map(|kind| Definition::all(kind).iter().map(move |one| (kind, one)));
         Upgrade { from, to, gone, new, decisions, settings: all.filter_map(defaults).collect() }

@@ -1,5 +1,6 @@
 //! Formats the upgrade report as text or JSON.
 
+use super::worse::Worse;
 use super::{Decision, Seen, Setting, Upgrade};
 use crate::trace::layout::{page, wrapped};
 use kafka::config::{ConfigKind, DefaultValue};
@@ -10,10 +11,15 @@ use std::collections::BTreeMap;
 
 type Stories = BTreeMap<&'static str, Seen>;
 
-/// Formats the report on a Kafka upgrade as text. Broker changes come before client changes, and the most severe
-/// changes come first. For bugs that are rarely encountered (`Weight::Rare`), only their number is printed, unless
-/// `all` is set.
+/// Formats the report on a Kafka upgrade as text. What gets worse comes before what is fixed, broker changes come
+/// before client changes, and the most severe changes come first. For bugs that are rarely encountered
+/// (`Weight::Rare`), only their number is printed, unless `all` is set.
 pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
+    text_with(upgrade, stories, &[], all)
+}
+
+/// Formats the report as [`text`] does, and starts it with the scenarios that end worse.
+pub(crate) fn text_with(upgrade: &Upgrade, stories: &Stories, worse: &[Worse], all: bool) -> String {
     let Upgrade { from, to, gone, new, decisions, settings } = upgrade;
     let mut page = Page { from: *from, to: *to, text: String::new(), all };
     if gone.is_empty() && new.is_empty() && decisions.is_empty() && settings.is_empty() {
@@ -41,12 +47,16 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
             ),
         );
     }
+    if !worse.is_empty() {
+        page.heading("Scenarios that end worse");
+        worse.iter().for_each(|worse| page.worse(worse));
+    }
     let (priced, gone): (Vec<&Fix>, Vec<&Fix>) = gone.iter().partition(|fix| fix.has_price());
     if !priced.is_empty() {
         page.heading("Changes with a downside: check them before you upgrade");
         priced.iter().for_each(|fix| page.flaw(fix, story_of(fix, stories)));
     }
-    for (fixes, fixed_or_introduced) in [(&gone, "fixed"), (new, "introduced")] {
+    for (fixes, fixed_or_introduced) in [(new, "introduced"), (&gone, "fixed")] {
         for (side, broker_or_client) in [(Side::Broker, "Broker"), (Side::Client, "Client")] {
             let own: Vec<&Fix> = fixes.iter().copied().filter(|fix| fix.side == side).collect();
             if !own.is_empty() {
@@ -135,6 +145,22 @@ impl Page {
         }
     }
 
+    fn worse(
+        &mut self,
+        Worse { story, lesson, results: [before, after], changes_control_plane, .. }: &Worse,
+    ) {
+        let name = |release: Release| match (changes_control_plane, release.has_zookeeper()) {
+            (false, _) => release.to_string(),
+            (true, true) => format!("{release} with ZooKeeper"),
+            (true, false) => format!("{release} with KRaft"),
+        };
+        let (from, to) = (self.from, self.to);
+        self.say(3, lesson);
+        self.say(5, &format!("{}: {before}", name(from)));
+        self.say(5, &format!("{}: {after}", name(to)));
+        self.say(5, &format!("trial run {story} --era {to}"));
+    }
+
     fn decision(&mut self, decision: &Decision) {
         let Decision { rule, about, before, after } = decision;
         let source = after.brought_by().or(before.brought_by()).unwrap_or(rule);
@@ -193,6 +219,17 @@ fn in_words(default: Option<DefaultValue>) -> String {
         Some(_) => "none".to_owned(),
         None => "unknown".to_owned(),
     }
+}
+
+/// Describes a scenario that ends worse after an upgrade as JSON.
+pub(crate) fn worse_json(worse: &Worse) -> Json {
+    json!({
+        "ends_worse": worse.story,
+        "lesson": worse.lesson,
+        "before": worse.results[0],
+        "after": worse.results[1],
+        "changes_control_plane": worse.changes_control_plane,
+    })
 }
 
 /// Formats the report on a Kafka upgrade as JSON, with one object for each difference between the two releases.

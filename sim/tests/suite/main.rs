@@ -79,6 +79,7 @@ mod shrink;
 mod slow_link;
 #[cfg(feature = "proptest")]
 mod strategies;
+mod summaries;
 mod threads;
 mod throttles;
 mod tidy;

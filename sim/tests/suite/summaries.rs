@@ -1,0 +1,80 @@
+//! Tests that the commands which compare or summarize runs report what consumers experienced, and do not mislead.
+
+use std::path::Path;
+use std::process::Command;
+
+/// A group that needs 5 s for the records of one poll, but may take only 4 s.
+const SLOW_GROUP: &str = r#"{
+  "title": "<b>Slow</b> | group",
+  "cluster": {
+    "brokers": 3, "settings": { "offsets.topic.num.partitions": 1 },
+    "topics": { "orders": { "replication-factor": 3 } },
+    "clients": {
+      "producer-1": {},
+      "consumer-1": {
+        "subscribe": "orders", "group.id": "billing", "auto.offset.reset": "earliest", "processing": "1s",
+        "enable.auto.commit": false, "commits": "after-work", "max.poll.records": 5, "max.poll.interval.ms": 4000
+      }
+    }
+  },
+  "steps": [{ "workload": { "to": "orders-0", "every": "10ms", "count": 10 } }, { "run_for": "70s" }],
+  "verdicts": { "3.9": "holds" }
+}"#;
+
+/// Runs `trial` in a folder that has `slow.json`, and returns its standard output and standard error.
+fn trial(arguments: &str) -> (String, String) {
+    let folder = tempfile::tempdir().expect("a directory");
+    std::fs::write(folder.path().join("slow.json"), SLOW_GROUP).expect("the file is written");
+    let mut command = Command::new(Path::new(env!("CARGO_BIN_EXE_trial")));
+    command.args(arguments.split(' ')).current_dir(folder.path()).env("NO_COLOR", "1");
+    let output = command.output().expect("the command starts");
+    [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("the output is text")).into()
+}
+
+fn on_one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn the_summary_alone_starts_with_the_stuck_group() {
+    let (text, _) = trial("run slow.json --summary");
+    let lines: Vec<&str> = text.lines().collect();
+    assert!(lines[1].starts_with("damage: group billing has made no progress in orders-0"), "{text}");
+    assert!(lines.len() < 14 && text.ends_with("verdict: no promise was broken\n"), "{text}");
+    let (_, errors) = trial("why slow.json");
+    assert!(errors.contains("consumer-progress") && on_one_line(&errors).contains("no progress"), "{errors}");
+}
+
+#[test]
+fn a_sweep_ranks_a_stuck_group_below_one_that_works() {
+    let (text, _) = trial("sweep slow.json --set max.poll.records=1,5 --format csv");
+    let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
+    let column = |key: &str| {
+        let place = rows[0].iter().position(|head| *head == key).expect("the column exists");
+        [1, 2].map(|row| rows[row][place].parse::<f64>().expect("the cell is a number"))
+    };
+    let [rates, stalls, failed] = ["read_per_second", "longest_stall_us", "commits_failed"].map(column);
+    assert!(rates[0] > rates[1] && stalls[0] == 0.0 && stalls[1] > 30e6 && failed[0] < failed[1], "{text}");
+    let (text, _) = trial("sweep slow.json --set max.poll.records=1,5 --seeds 0..2 --format markdown");
+    assert!(text.starts_with("### \\<b\\>Slow\\</b\\> \\| group\n\n| max.poll.records |"), "{text}");
+    assert!(text.contains("| group billing makes NO PROGRESS; ") && text.contains("seeds 0..2"), "{text}");
+}
+
+#[test]
+fn an_upgrade_that_leaves_zookeeper_says_so_and_also_runs_with_kraft() {
+    let (text, _) = trial("eras 3.7..4.1 slow.json");
+    let text = on_one_line(&text);
+    for part in
+        ["3.7.2 with ZooKeeper", "3.7.2 with KRaft", "4.1.2 with KRaft", "compares ZooKeeper with KRaft"]
+    {
+        assert!(text.contains(part), "{text}");
+    }
+    assert!(!trial("eras 4.0..4.1 slow.json").0.contains("ZooKeeper"));
+}
+
+#[test]
+fn a_search_warns_of_steps_that_it_does_not_run_and_has_the_worst_figures() {
+    let (text, errors) = trial("explore --cluster slow.json --profile elections --trials 2");
+    assert!(errors.contains("DO NOT RUN the file's `workload` steps"), "{errors}");
+    assert!(text.contains("worst client figures") && text.contains("longest rebalance, ms"), "{text}");
+}
