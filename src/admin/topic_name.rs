@@ -13,8 +13,8 @@ const MAX_LENGTH: usize = Topic::MAX_NAME_LENGTH;
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
 /// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
-/// and with KRaft. Kafka does so only from 3.3.2 on (KAFKA-14358). The simulator starts at 3.3.1, its first release with
-/// KRaft, because it does not model a topic that shares its directory with the metadata log.
+/// and with KRaft. Kafka does so only from 3.3.2 on (KAFKA-14358). The simulator starts at 3.3.1, its first release
+/// with KRaft, because it does not model a topic that shares its directory with the metadata log.
 const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 1), true)];
 
 /// Validates the name of a new topic. Rejects a name that is invalid or reserved.
