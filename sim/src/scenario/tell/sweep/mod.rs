@@ -21,6 +21,7 @@ mod spread;
 
 pub(crate) use sheet::Sheet;
 pub use spread::{Sample, Spread, example, text as text_of_seeds};
+#[cfg(feature = "cli")]
 pub(crate) use spread::{each_run, sheet_of_seeds};
 
 use crate::checkers::client_side::duplicates_and_disorder;
