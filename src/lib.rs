@@ -16,6 +16,7 @@
 //! 4. [`metadata`] and [`raft`] are the replicated metadata log of KRaft clusters, and [`quorum`] is their controller.
 //! 5. [`client`] is the code that [`producer`] and [`consumer`] share. [`group`] is the group coordinator, and
 //!    [`admin`] has the admin tools.
+//! 6. `wire`, behind the feature of that name, translates the frames of real clients into [`messages`] and back.
 //!
 //! A release is modelled as a set of rules, each of which decides one behaviour:
 //!
@@ -63,4 +64,6 @@ pub mod rules;
 pub(crate) mod testing;
 pub mod time;
 pub mod transaction;
+#[cfg(feature = "wire")]
+pub mod wire;
 pub mod zookeeper;

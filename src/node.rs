@@ -28,7 +28,7 @@
 //! 9. Every step uses CPU time on its node. Inputs for a busy or paused node wait in a FIFO queue. A deadline that has
 //!    already passed at the end of a step causes a busy loop, which uses time like any other step.
 //!
-//! A message is a struct. The wire encoding, which only real clients use, is in the package `trial-wire`.
+//! A message is a struct. The wire encoding, which only real clients use, is in the module `wire`.
 
 use crate::disk::Disk;
 use crate::era::Era;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Prints wire/src/messages.tsv, the layout of Kafka's messages, from the schemas in two kafka-clients jars.
+"""Prints src/wire/messages.tsv, the layout of Kafka's messages, from the schemas in two kafka-clients jars.
 
-usage: message-table.py kafka-clients-3.9.2.jar kafka-clients-4.4.0.jar > wire/src/messages.tsv
+usage: message-table.py kafka-clients-3.9.2.jar kafka-clients-4.4.0.jar > src/wire/messages.tsv
 
 Kafka 4.0 removed old versions from its schemas, so the table takes their fields from the older jar.
 """

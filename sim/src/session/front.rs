@@ -14,8 +14,8 @@ use bytes::Bytes;
 use kafka::ids::{BrokerId, ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::time::Time;
+use kafka::wire::{Pending, Translator};
 use std::collections::{BTreeMap, VecDeque};
-use trial_wire::{Pending, Translator};
 
 /// The most connections in the simulated network. A connection that its client has closed stays there until the broker
 /// has finished its request, so the limit on real connections does not bound this number.

@@ -14,6 +14,7 @@ use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time, Timestamp};
+use kafka::wire::fuzzing::{Frame, Generator, Random, TOPICS};
 use mimalloc::MiMalloc;
 use serde_json::json;
 use std::alloc::{GlobalAlloc, Layout};
@@ -23,7 +24,6 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use trial_wire::fuzzing::{Frame, Generator, Random, TOPICS};
 
 /// The number of frames in one session.
 const FRAMES: u64 = 2000;

@@ -39,9 +39,9 @@ use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
+use kafka::wire::Address;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use trial_wire::Address;
 
 /// Everything that determines a session besides its inputs.
 #[derive(Clone, Debug)]

@@ -148,8 +148,6 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "-p",
         "trial-kafka",
         "-p",
-        "trial-wire",
-        "-p",
         "trial",
         "--no-verify",
         "--allow-dirty",
@@ -157,9 +155,9 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "--target-dir",
     ];
     cargo(repository(), &[&packages[..], &[&target.display().to_string()]].concat());
-    let [core, wire, trial] = ["trial-kafka", "trial-wire", "trial"].map(unpacked);
-    assert!(wire.join("src/messages.tsv").is_file() && trial.join("src/serve/openapi.json").is_file());
-    for package in [&core, &wire, &trial] {
+    let [core, trial] = ["trial-kafka", "trial"].map(unpacked);
+    assert!(core.join("src/wire/messages.tsv").is_file() && trial.join("src/serve/openapi.json").is_file());
+    for package in [&core, &trial] {
         for file in ["README.md", "LICENSE"] {
             assert!(package.join(file).is_file(), "{} has no {file}", package.display());
         }

@@ -21,7 +21,7 @@ fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
 }
 
 fn sources() -> Vec<(String, String)> {
-    let all: Vec<(String, String)> = ["src", "wire/src", "sim/src", "sim/tests", "sim/benches"]
+    let all: Vec<(String, String)> = ["src", "sim/src", "sim/tests", "sim/benches"]
         .into_iter()
         .flat_map(|directory| files(directory, "rs"))
         .collect();
@@ -52,7 +52,7 @@ fn no_file_is_longer_than_700_lines() {
 #[test]
 fn every_source_folder_is_listed_in_the_architecture() {
     let map = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md can be read");
-    let all = ["src", "wire/src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"));
+    let all = ["src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"));
     let folder =
         |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
     let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
@@ -164,6 +164,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["group"],
     &["transaction"],
     &["broker"],
+    &["wire"],
     &["lib"],
 ];
 

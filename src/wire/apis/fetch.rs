@@ -1,0 +1,191 @@
+//! Fetch: every client reads as a consumer, whatever replica id it sends. Record bytes are not copied.
+//!
+//! A fetch session cannot hold a partition that is refused without asking the broker, such as one with an unknown topic
+//! id. A full request with such a partition therefore creates no session. An incremental one gets
+//! FETCH_SESSION_ID_NOT_FOUND, after which every client sends a full request.
+//!
+//! Left out: the partial batch at the end of a response, which clients discard; the strict size limit of versions 0 to
+//! 2, which get the first batch in full like later versions; FETCH_SESSION_TOPIC_ID_ERROR.
+
+use super::Translation;
+use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, Offset, TopicId, TopicPartition};
+use crate::log::batch::RecordBatch;
+use crate::messages::fetch::{
+    AbortedTransaction, FetchMetadata, FetchPartition, FetchRequest, FetchResponse, FetchedPartition,
+    HAS_SESSIONS, IsolationLevel,
+};
+use crate::time::Micros;
+use crate::wire::Refusal;
+use crate::wire::context::Context;
+use crate::wire::translator::MOST_REQUESTS;
+use crate::wire::value::{Struct, Value};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+
+/// The first version that identifies topics by id (KIP-516).
+const HAS_TOPIC_IDS: i16 = 13;
+/// The first version whose clients know KAFKA_STORAGE_ERROR.
+const KNOWS_STORAGE_ERROR: i16 = 6;
+
+const REQUEST: Layout = Layout {
+    topics: "Topics",
+    name: "Topic",
+    partitions: "Partitions",
+    number: "Partition",
+    has_ids: Some(HAS_TOPIC_IDS),
+};
+const RESPONSE: Layout = Layout { topics: "Responses", number: "PartitionIndex", ..REQUEST };
+
+/// The parts of a Fetch request that are needed to build its response.
+struct Fetch {
+    isolation: IsolationLevel,
+    /// The topic id of each partition that was sent to the broker, from version 13 on.
+    ids: BTreeMap<TopicPartition, TopicId>,
+    /// The partitions that were not sent to the broker, with their fields in the response.
+    refused: Vec<(TopicKey, i32, Struct)>,
+}
+
+pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let isolation = isolation_level(request);
+    let max_bytes = u32::try_from(request.i32("MaxBytes")).ok();
+    let mut listed = REQUEST.read(request, context)?;
+    keep_last(&mut listed);
+    let (mut partitions, mut refused) = (Vec::new(), Vec::new());
+    for (Requested { topic, number, partition }, fields) in listed {
+        // Kafka fails with an unexpected exception on a negative size limit or an unknown isolation level.
+        let limit = isolation.and(max_bytes).and(u32::try_from(fields.i32("PartitionMaxBytes")).ok());
+        match partition.and_then(|partition| Ok((partition, limit.ok_or(KafkaError::UnknownServerError)?))) {
+            Ok((partition, max_bytes)) => partitions.push(FetchPartition {
+                partition,
+                topic_id: topic.id(),
+                fetch_offset: Offset(fields.i64("FetchOffset")),
+                log_start_offset: None,
+                max_bytes,
+                current_leader_epoch: leader_epoch(fields, "CurrentLeaderEpoch"),
+                last_fetched_epoch: leader_epoch(fields, "LastFetchedEpoch"),
+            }),
+            Err(error) => {
+                refused.push((
+                    topic,
+                    number,
+                    fields! { ErrorCode: error, HighWatermark: -1, Records: Bytes::new() },
+                ));
+            }
+        }
+    }
+    let mut session = FetchMetadata { session: request.i32("SessionId"), epoch: request.i32("SessionEpoch") };
+    if !refused.is_empty() {
+        if !session.is_full() {
+            return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::FetchSessionIdNotFound }));
+        }
+        session.epoch = FetchMetadata::FINAL_EPOCH;
+    }
+    let ids = partitions.iter().filter_map(|it| Some((it.partition, it.topic_id?))).collect();
+    let fetch = Fetch { isolation: isolation.unwrap_or_default(), ids, refused };
+    let request = FetchRequest {
+        isolation: fetch.isolation,
+        replica: BrokerId::NONE,
+        replica_epoch: FetchRequest::REAL_CLIENT,
+        directory: None,
+        max_wait: Micros::from_millis(request.i32("MaxWaitMs").into()),
+        min_bytes: request.i32("MinBytes").try_into().unwrap_or(0),
+        max_bytes: max_bytes.unwrap_or(0),
+        rack: Some(request.str("RackId")).filter(|rack| !rack.is_empty()),
+        session: (context.version >= HAS_SESSIONS).then_some(session),
+        partitions,
+        forgotten: forgotten(request, &fetch.ids, context)?,
+    };
+    Ok(Translation::one(request, |response, context| fetch.respond(response, context)))
+}
+
+/// Returns the partitions to remove from the fetch session. When a topic gets a new id, a client forgets a partition
+/// under the old id and lists it under the new id. Such a partition is not returned, because the new entry replaces the
+/// old one in the broker's session.
+fn forgotten(
+    request: &Struct,
+    listed: &BTreeMap<TopicPartition, TopicId>,
+    context: &mut Context<'_>,
+) -> Result<Vec<TopicPartition>, Refusal> {
+    let mut all = Vec::new();
+    for fields in request.structs("ForgottenTopicsData") {
+        let key = REQUEST.topic_key(fields, context.version);
+        let Ok(topic) = key.resolve(context) else { continue };
+        let numbers = fields.i32s("Partitions").into_iter().filter(|number| *number >= 0);
+        let partitions = numbers.map(|partition| TopicPartition { topic, partition });
+        all.extend(
+            partitions.filter(|partition| listed.get(partition).is_none_or(|id| Some(*id) == key.id())),
+        );
+    }
+    match all.len() > MOST_REQUESTS {
+        true => Err(Refusal::new(format!(
+            "the request removes more than {MOST_REQUESTS} partitions from its fetch session"
+        ))),
+        false => Ok(all),
+    }
+}
+
+impl Fetch {
+    fn respond(self, response: FetchResponse, context: &mut Context<'_>) -> Struct {
+        let mut leaders = Leaders::default();
+        let mut partitions = Vec::with_capacity(response.partitions.len());
+        for fetched in response.partitions {
+            let Some(topic) = self.topic_key(&fetched, context) else {
+                return fields! { ErrorCode: KafkaError::FetchSessionIdNotFound };
+            };
+            let number = fetched.partition.partition;
+            let error = fetched.error.map(|error| match error {
+                KafkaError::KafkaStorageError if context.version < KNOWS_STORAGE_ERROR => {
+                    KafkaError::NotLeaderOrFollower.into()
+                }
+                _ => topic.error(error, number, context),
+            });
+            let has_aborted = self.isolation == IsolationLevel::ReadCommitted && error.is_none();
+            let aborted = |it: &AbortedTransaction| fields! { ProducerId: it.producer_id, FirstOffset: it.first_offset };
+            let fields = fields! {
+                ErrorCode: error,
+                HighWatermark: fetched.high_watermark,
+                LastStableOffset: fetched.last_stable_offset,
+                LogStartOffset: fetched.log_start_offset,
+                DivergingEpoch: fetched.diverging_epoch.map(|it| fields! { Epoch: it.epoch, EndOffset: it.end_offset }),
+                CurrentLeader: fetched.current_leader.map(|current| leaders.add(current)),
+                AbortedTransactions: has_aborted.then(|| fetched.aborted.iter().map(aborted).collect::<Vec<_>>()),
+                PreferredReadReplica: fetched.preferred_replica,
+                Records: pieces(fetched.records),
+            };
+            partitions.push((topic, number, fields));
+        }
+        RESPONSE.write(partitions.into_iter().chain(self.refused)).and(fields! {
+            ThrottleTimeMs: i32::try_from(response.throttle_time.millis()).unwrap_or(i32::MAX),
+            ErrorCode: response.error,
+            SessionId: response.session,
+            NodeEndpoints: leaders.endpoints(context),
+        })
+    }
+
+    /// Returns the topic name or id under which the response lists a fetched partition. Returns `None` if only the
+    /// fetch session names the partition, the broker reports it as unknown, and its topic has had several ids.
+    fn topic_key(&self, fetched: &FetchedPartition, context: &Context<'_>) -> Option<TopicKey> {
+        let topic = fetched.partition.topic;
+        if context.version < HAS_TOPIC_IDS {
+            return Some(TopicKey::Name(topic.name().into()));
+        }
+        let id = self.ids.get(&fetched.partition).or_else(|| match context.ids_of(topic) {
+            [_, _, ..] if fetched.error == Some(KafkaError::UnknownTopicOrPartition) => None,
+            ids => ids.last(),
+        });
+        id.copied().map(TopicKey::Id)
+    }
+}
+
+/// Returns the bytes of the batches: an encoded header and the shared record bytes of each.
+fn pieces(batches: Vec<RecordBatch>) -> Value {
+    let mut headers = Vec::with_capacity(batches.iter().map(|batch| batch.header.length()).sum());
+    for batch in &batches {
+        headers.extend_from_slice(&batch.header.encode()[..batch.header.length()]);
+    }
+    let mut headers = Bytes::from(headers);
+    let both = |batch: RecordBatch| [headers.split_to(batch.header.length()), batch.records];
+    Value::Pieces(batches.into_iter().flat_map(both).collect())
+}

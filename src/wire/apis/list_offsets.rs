@@ -1,0 +1,102 @@
+//! ListOffsets: every client asks as a consumer, whatever replica id it sends.
+
+use super::Translation;
+use super::partitions::{Requested, TOPICS, isolation_level, leader_epoch};
+use crate::era::Release;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::BrokerId;
+use crate::messages::ApiKey;
+use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
+use crate::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
+use crate::time::Timestamp;
+use crate::wire::Refusal;
+use crate::wire::context::Context;
+use crate::wire::value::Struct;
+
+/// The special timestamps, each with the first version that has it. Without tiered storage, the earliest local offset
+/// (-4) is the log start offset, and the earliest offset pending upload (-6) does not exist.
+const SPECIAL_TIMESTAMPS: [(i64, i16, OffsetQuery); 6] = [
+    (-1, 0, OffsetQuery::Latest),
+    (-2, 0, OffsetQuery::Earliest),
+    (-3, 7, OffsetQuery::MAX_TIMESTAMP),
+    (-4, 8, OffsetQuery::Earliest),
+    (-5, 9, OffsetQuery::LATEST_TIERED),
+    (-6, 11, OffsetQuery::LATEST_TIERED),
+];
+
+/// The releases that refuse a negative timestamp which the request's version does not define (KAFKA-17331).
+const CHECKS_TIMESTAMP_VERSION: &[(Release, Release)] = &[(Release::new(3, 9, 0), Release::NEXT)];
+
+pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let listed = TOPICS.read(request, context)?;
+    if context.version == 0 {
+        return Ok(segment_offsets(listed));
+    }
+    let isolation = isolation_level(request);
+    let (mut requested, mut partitions) = (Vec::new(), Vec::new());
+    for (mut one, fields) in listed {
+        let query =
+            isolation.ok_or(KafkaError::UnknownServerError).and(query(fields.i64("Timestamp"), context));
+        match (one.partition, query) {
+            (Ok(partition), Ok(query)) => {
+                partitions.push((partition, query, leader_epoch(fields, "CurrentLeaderEpoch")));
+            }
+            (_, Err(error)) => one.partition = Err(error.into()),
+            (Err(_), Ok(_)) => {}
+        }
+        requested.push(one);
+    }
+    let request =
+        ListOffsetsRequest { isolation: isolation.unwrap_or_default(), replica: BrokerId::NONE, partitions };
+    Ok(Translation::one(request, |response: ListOffsetsResponse, _| {
+        TOPICS.write_in_order(requested, response.partitions, |_, result| {
+            match result.and_then(|(_, listed)| listed.map_err(ErrorCode::from)) {
+                Ok(it) => {
+                    fields! { Timestamp: it.timestamp.0, Offset: it.offset, LeaderEpoch: it.leader_epoch }
+                }
+                Err(error) => fields! { ErrorCode: error },
+            }
+        })
+    }))
+}
+
+/// Converts the timestamp of a ListOffsets request to an offset query. Before Kafka 3.9, a broker accepts its special
+/// timestamps in every request version, and any other negative timestamp finds the first record.
+fn query(timestamp: i64, context: &Context<'_>) -> Result<OffsetQuery, KafkaError> {
+    let is_checked = context.release.is_in(CHECKS_TIMESTAMP_VERSION);
+    let version =
+        if is_checked { Some(context.version) } else { ApiKey::ListOffsets.newest_version(context.release) };
+    match SPECIAL_TIMESTAMPS
+        .iter()
+        .find(|(special, since, _)| *special == timestamp && Some(*since) <= version)
+    {
+        Some((.., query)) => Ok(*query),
+        None if timestamp < 0 && is_checked => Err(KafkaError::UnsupportedVersion),
+        None => Ok(OffsetQuery::AtOrAfter(Timestamp(timestamp).max(Timestamp::NONE))),
+    }
+}
+
+/// Translates version 0. Kafka fails with an unexpected exception if the number of offsets is negative.
+fn segment_offsets(listed: Vec<(Requested, &Struct)>) -> Translation {
+    let (mut requested, mut request) = (Vec::new(), SegmentOffsetsRequest::default());
+    for (mut one, fields) in listed {
+        let query = match fields.i64("Timestamp") {
+            -1 => OffsetQuery::Latest,
+            -2 => OffsetQuery::Earliest,
+            timestamp => OffsetQuery::AtOrAfter(Timestamp(timestamp)),
+        };
+        match (one.partition, usize::try_from(fields.i32("MaxNumOffsets"))) {
+            (Ok(partition), Ok(most)) => request.partitions.push((partition, query, most)),
+            _ => one.partition = one.partition.and(Err(KafkaError::UnknownServerError.into())),
+        }
+        requested.push(one);
+    }
+    Translation::one(request, |response: SegmentOffsetsResponse, _| {
+        TOPICS.write_in_order(requested, response.partitions, |_, result| {
+            match result.and_then(|(_, offsets)| offsets.map_err(ErrorCode::from)) {
+                Ok(offsets) => fields! { OldStyleOffsets: offsets },
+                Err(error) => fields! { ErrorCode: error },
+            }
+        })
+    })
+}

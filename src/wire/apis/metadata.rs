@@ -1,0 +1,210 @@
+//! Metadata, DescribeCluster and DescribeTopicPartitions.
+//!
+//! The cluster has no authorizer, so a client is authorized for every operation.
+
+use super::{Translation, topic_id};
+use crate::coordinator::is_internal;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{BrokerId, TopicId, TopicPartition};
+use crate::messages::complete_metadata::{CompleteMetadataRequest, CompleteMetadataResponse};
+use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
+use crate::messages::describe_topic_partitions::{
+    DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedPartition, DescribedTopic,
+};
+use crate::messages::metadata::{MetadataRequest, PartitionMetadata, TopicMetadata};
+use crate::wire::Refusal;
+use crate::wire::context::Context;
+use crate::wire::value::Struct;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The operations on a topic, with one bit for each `AclOperation`: READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE,
+/// DESCRIBE_CONFIGS and ALTER_CONFIGS.
+const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
+
+/// The operations on the cluster, with one bit for each `AclOperation`: CREATE, ALTER, DESCRIBE, CLUSTER_ACTION,
+/// DESCRIBE_CONFIGS, ALTER_CONFIGS and IDEMPOTENT_WRITE.
+const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
+
+/// The first Metadata version in which a request can name a topic by id. Versions 10 and 11 have the field, but brokers
+/// reject it.
+const HAS_TOPIC_IDS: i16 = 12;
+
+pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
+    let listed = request.structs("Topics");
+    if context.version < HAS_TOPIC_IDS
+        && listed.iter().any(|topic| topic.is_null("Name") || topic_id(topic).is_some())
+    {
+        let refused = |topic: &Struct| {
+            fields! { ErrorCode: KafkaError::InvalidRequest, Name: topic.str("Name"), TopicId: topic_id(topic) }
+        };
+        return Ok(Translation::immediate(
+            fields! { Topics: listed.iter().map(refused).collect::<Vec<_>>() },
+        ));
+    }
+    let ids: BTreeSet<TopicId> = listed.iter().filter_map(topic_id).collect();
+    let names: BTreeSet<Arc<str>> =
+        listed.iter().filter(|_| ids.is_empty()).map(|it| it.str("Name")).collect();
+    let (mut topics, mut refused) = (Vec::new(), Vec::new());
+    for name in names {
+        match context.topic(&name) {
+            Ok(topic) => topics.push(topic),
+            Err(error) => refused.push((name, error)),
+        }
+    }
+    // Metadata v0 does not allow a null topic list, so an empty list requests all topics.
+    let wants_all = request.is_null("Topics") || (context.version == 0 && listed.is_empty());
+    let mut complete =
+        CompleteMetadataRequest::new(MetadataRequest { topics: (!wants_all).then_some(topics) });
+    complete.by_id = ids.into_iter().collect();
+    complete.allow_auto_topic_creation = request.bool("AllowAutoTopicCreation") && !context.is_memory_full();
+    let topic_operations = request.bool("IncludeTopicAuthorizedOperations").then_some(TOPIC_OPERATIONS);
+    let cluster_operations = request.bool("IncludeClusterAuthorizedOperations").then_some(CLUSTER_OPERATIONS);
+
+    Ok(Translation::one(complete, move |response: CompleteMetadataResponse, context| {
+        let metadata = &response.metadata;
+        let mut topics = Vec::new();
+        for id in &response.unknown_ids {
+            topics.push(fields! { ErrorCode: ErrorCode::UNKNOWN_TOPIC_ID, Name: None::<&str>, TopicId: *id });
+        }
+        for topic in &metadata.topics {
+            let fields = topic_metadata(topic, &response, context);
+            topics.push(fields.and(fields! { TopicAuthorizedOperations: topic_operations }));
+        }
+        for (name, error) in refused {
+            let is_illegal = error.known() == Some(KafkaError::InvalidTopic);
+            let error = if is_illegal { response.illegal_name_error.into() } else { error };
+            topics
+                .push(fields! { ErrorCode: error, Name: name, TopicAuthorizedOperations: topic_operations });
+        }
+        let brokers = metadata.brokers.iter().map(|(id, _)| {
+            let rack = metadata.racks.iter().find(|(known, _)| known == id).map(|(_, rack)| rack.clone());
+            fields! { NodeId: *id }.and(endpoint(*id, rack, context))
+        });
+        fields! {
+            Brokers: brokers.collect::<Vec<_>>(),
+            ClusterId: response.cluster_id,
+            ControllerId: metadata.controller,
+            Topics: topics,
+            ClusterAuthorizedOperations: cluster_operations,
+        }
+    }))
+}
+
+fn endpoint(broker: BrokerId, rack: Option<Arc<str>>, context: &mut Context<'_>) -> Struct {
+    context.learn_rack(broker, rack.clone());
+    let (host, port) = context.address(broker);
+    fields! { Host: host, Port: port, Rack: rack }
+}
+
+fn topic_metadata(
+    listed: &TopicMetadata,
+    response: &CompleteMetadataResponse,
+    context: &mut Context<'_>,
+) -> Struct {
+    let topic = listed.topic;
+    if let Some(id) = listed.topic_id {
+        context.learn_topic_id(topic, id);
+        context.learn_partition_count(id, listed.partitions.as_ref().map_or(0, Vec::len));
+    }
+    let partition = |state: &PartitionMetadata| {
+        let offline = response.offline_replicas.get(&TopicPartition { topic, partition: state.partition });
+        fields! {
+            ErrorCode: state.error,
+            PartitionIndex: state.partition,
+            LeaderId: state.leader.unwrap_or(BrokerId::NONE),
+            LeaderEpoch: state.leader_epoch,
+            ReplicaNodes: state.replicas.clone(),
+            IsrNodes: state.isr.clone(),
+            OfflineReplicas: offline.cloned().unwrap_or_default(),
+        }
+    };
+    fields! {
+        ErrorCode: listed.partitions.as_ref().err().copied(),
+        Name: topic,
+        TopicId: listed.topic_id,
+        IsInternal: is_internal(topic.name()),
+        Partitions: listed.partitions.iter().flatten().map(partition).collect::<Vec<_>>(),
+    }
+}
+
+pub(super) fn describe_cluster(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
+    const BROKERS: i8 = 1;
+    const CONTROLLERS: i8 = 2;
+    match request.i8("EndpointType") {
+        BROKERS => {}
+        CONTROLLERS => {
+            return Ok(Translation::immediate(fields! {
+                ErrorCode: ErrorCode::MISMATCHED_ENDPOINT_TYPE,
+                ErrorMessage: "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type \
+                               CONTROLLER",
+            }));
+        }
+        other => {
+            return Ok(Translation::immediate(fields! {
+                ErrorCode: ErrorCode::UNSUPPORTED_ENDPOINT_TYPE,
+                ErrorMessage: format!("Unsupported endpoint type {other}"),
+            }));
+        }
+    }
+    let mut describe = DescribeClusterRequest::default();
+    describe.include_fenced_brokers = request.bool("IncludeFencedBrokers");
+    let operations = request.bool("IncludeClusterAuthorizedOperations").then_some(CLUSTER_OPERATIONS);
+    Ok(Translation::one(describe, move |response: DescribeClusterResponse, context| {
+        let brokers = response.brokers.into_iter().map(|broker| {
+            let own = fields! { BrokerId: broker.id, IsFenced: broker.is_fenced };
+            own.and(endpoint(broker.id, broker.rack, context))
+        });
+        fields! {
+            ClusterId: response.cluster_id,
+            ControllerId: response.controller,
+            Brokers: brokers.collect::<Vec<_>>(),
+            ClusterAuthorizedOperations: operations,
+        }
+    }))
+}
+
+pub(super) fn describe_topic_partitions(
+    request: &Struct,
+    _: &mut Context<'_>,
+) -> Result<Translation, Refusal> {
+    let mut describe = DescribeTopicPartitionsRequest::default();
+    describe.topics = request.structs("Topics").iter().map(|topic| topic.str("Name").to_string()).collect();
+    describe.partition_limit = request.i32("ResponsePartitionLimit");
+    describe.cursor =
+        request.child("Cursor").map(|at| (at.str("TopicName").to_string(), at.i32("PartitionIndex")));
+    Ok(Translation::one(describe, |response: DescribeTopicPartitionsResponse, context| {
+        let topics = response.topics.into_iter().map(|topic| described_topic(topic, context));
+        let cursor =
+            |(name, partition): (String, i32)| fields! { TopicName: name, PartitionIndex: partition };
+        fields! { Topics: topics.collect::<Vec<_>>(), NextCursor: response.next_cursor.map(cursor) }
+    }))
+}
+
+fn described_topic(topic: DescribedTopic, context: &mut Context<'_>) -> Struct {
+    let common = fields! {
+        Name: &*topic.name,
+        IsInternal: is_internal(&topic.name),
+        TopicAuthorizedOperations: TOPIC_OPERATIONS,
+    };
+    let (id, partitions) = match topic.result {
+        Ok(found) => found,
+        Err(error) => return common.and(fields! { ErrorCode: error }),
+    };
+    if let Ok(topic) = context.topic(&topic.name) {
+        context.learn_topic_id(topic, id);
+    }
+    let partition = |state: DescribedPartition| {
+        fields! {
+            PartitionIndex: state.partition,
+            LeaderId: state.leader.unwrap_or(BrokerId::NONE),
+            LeaderEpoch: state.leader_epoch,
+            ReplicaNodes: state.replicas,
+            IsrNodes: state.isr,
+            EligibleLeaderReplicas: state.elr,
+            LastKnownElr: state.last_known_elr,
+            OfflineReplicas: state.offline_replicas,
+        }
+    };
+    common.and(fields! { TopicId: id, Partitions: partitions.into_iter().map(partition).collect::<Vec<_>>() })
+}

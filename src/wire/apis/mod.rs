@@ -1,0 +1,206 @@
+//! The APIs that real clients can use, and how each is translated.
+
+pub(crate) mod api_versions;
+mod configs;
+#[cfg(test)]
+mod coordinator_tests;
+mod fetch;
+mod find_coordinator;
+mod group_admin;
+mod group_membership;
+mod list_offsets;
+mod metadata;
+mod offset_commit;
+mod offset_fetch;
+mod offset_for_leader_epoch;
+mod operators;
+mod partitions;
+mod produce;
+#[cfg(test)]
+mod records_tests;
+mod topics;
+mod transactions;
+
+use crate::era::Release;
+use crate::error::KafkaError;
+use crate::ids::TopicId;
+use crate::messages::api_error::ApiError;
+use crate::messages::{ApiKey, Request, Response};
+use crate::wire::Refusal;
+use crate::wire::context::Context;
+use crate::wire::value::Struct;
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// All APIs that are offered to clients.
+const APIS: &[Api] = &[
+    // APIs that read or write records.
+    Api::new(ApiKey::Produce, produce::translate).offered_from(0),
+    Api::new(ApiKey::Fetch, fetch::translate),
+    Api::new(ApiKey::ListOffsets, list_offsets::translate),
+    Api::new(ApiKey::OffsetsForLeaderEpoch, offset_for_leader_epoch::translate),
+    // APIs for topics and cluster metadata.
+    Api::new(ApiKey::ApiVersions, api_versions::translate),
+    Api::new(ApiKey::Metadata, metadata::metadata),
+    Api::new(ApiKey::DescribeCluster, metadata::describe_cluster),
+    Api::new(ApiKey::DescribeTopicPartitions, metadata::describe_topic_partitions),
+    Api::new(ApiKey::CreateTopics, topics::create_topics),
+    Api::new(ApiKey::DeleteTopics, topics::delete_topics),
+    Api::new(ApiKey::CreatePartitions, topics::create_partitions),
+    // APIs for groups and transactions.
+    Api::new(ApiKey::FindCoordinator, find_coordinator::translate),
+    Api::new(ApiKey::JoinGroup, group_membership::join),
+    Api::new(ApiKey::SyncGroup, group_membership::sync),
+    Api::new(ApiKey::Heartbeat, group_membership::heartbeat),
+    Api::new(ApiKey::LeaveGroup, group_membership::leave),
+    Api::new(ApiKey::OffsetCommit, offset_commit::commit).translated_from(1),
+    Api::new(ApiKey::OffsetFetch, offset_fetch::translate).translated_from(1),
+    Api::new(ApiKey::OffsetDelete, offset_commit::delete),
+    Api::new(ApiKey::DescribeGroups, group_admin::describe),
+    Api::new(ApiKey::ConsumerGroupDescribe, group_admin::describe_consumer_groups),
+    Api::new(ApiKey::ListGroups, group_admin::list),
+    Api::new(ApiKey::DeleteGroups, group_admin::delete),
+    Api::new(ApiKey::InitProducerId, transactions::init_producer_id),
+    Api::new(ApiKey::AddPartitionsToTxn, transactions::add_partitions),
+    Api::new(ApiKey::AddOffsetsToTxn, transactions::add_offsets),
+    Api::new(ApiKey::TxnOffsetCommit, offset_commit::commit_in_transaction),
+    Api::new(ApiKey::EndTxn, transactions::end),
+    Api::new(ApiKey::DescribeTransactions, transactions::describe),
+    Api::new(ApiKey::ListTransactions, transactions::list),
+    // APIs for configs and cluster administration.
+    Api::new(ApiKey::DescribeConfigs, configs::describe),
+    Api::new(ApiKey::AlterConfigs, configs::alter),
+    Api::new(ApiKey::IncrementalAlterConfigs, configs::alter_incrementally),
+    Api::new(ApiKey::ElectLeaders, operators::elect_leaders),
+    Api::new(ApiKey::AlterPartitionReassignments, operators::alter_reassignments),
+    Api::new(ApiKey::ListPartitionReassignments, operators::list_reassignments),
+    Api::new(ApiKey::DeleteRecords, operators::delete_records),
+    Api::new(ApiKey::DescribeProducers, operators::describe_producers),
+    Api::new(ApiKey::DescribeLogDirs, operators::describe_log_dirs),
+    Api::new(ApiKey::DescribeAcls, operators::describe_acls),
+];
+
+/// The error for a request that would add to a coordinator's state while the process is at its memory limit. Kafka
+/// returns it when a coordinator cannot append to its log, and clients retry.
+const COORDINATOR_IS_FULL: KafkaError = KafkaError::CoordinatorNotAvailable;
+
+/// The most bytes of an error message. A message can quote names and values of the request, and must fit in a string.
+const LONGEST_MESSAGE: usize = 4096;
+
+/// An API that is offered to clients.
+pub(crate) struct Api {
+    pub key: ApiKey,
+    pub translate: Translate,
+    /// The oldest version that is offered, if it differs from the oldest that the release supports.
+    oldest: Option<i16>,
+    /// The oldest version that can be translated. Older ones are not offered, even if the release supports them.
+    oldest_translated: i16,
+}
+
+/// Translates the fields of a request.
+type Translate = fn(&Struct, &mut Context<'_>) -> Result<Translation, Refusal>;
+
+/// Builds the fields of a response from the broker's responses. `None` means that no response is sent.
+pub(crate) type Respond = Box<dyn FnOnce(Vec<Response>, &mut Context<'_>) -> Result<Option<Struct>, Refusal>>;
+
+/// A translated client request: the requests for the simulated broker, and the function that combines their responses
+/// into the client's response.
+pub(crate) struct Translation {
+    pub requests: Vec<Request>,
+    pub respond: Respond,
+}
+
+impl Api {
+    const fn new(key: ApiKey, translate: Translate) -> Api {
+        Api { key, translate, oldest: None, oldest_translated: 0 }
+    }
+
+    /// Makes every release advertise the API from version `oldest` on.
+    const fn offered_from(self, oldest: i16) -> Api {
+        Api { oldest: Some(oldest), ..self }
+    }
+
+    /// Stops offering the API's versions before `oldest_translated`, which cannot be translated.
+    const fn translated_from(self, oldest_translated: i16) -> Api {
+        Api { oldest_translated, ..self }
+    }
+}
+
+/// Returns the APIs that a broker of this release offers, with their versions.
+pub(crate) fn offered(release: Release) -> impl Iterator<Item = (&'static Api, RangeInclusive<i16>)> {
+    APIS.iter().filter_map(move |api| {
+        let oldest = api.oldest.unwrap_or_else(|| api.key.oldest_version(release));
+        Some((api, oldest.max(api.oldest_translated)..=api.key.newest_version(release)?))
+    })
+}
+
+/// Returns the first occurrence of each name. A request that repeats a name gets one result for it, so that a short
+/// request cannot cause a huge response.
+fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
+    let mut seen = BTreeSet::new();
+    names.retain(|name| seen.insert(name.clone()));
+    names
+}
+
+/// Returns the field `TopicId` of a request's topic, unless it is zero, which stands for no id.
+fn topic_id(topic: &Struct) -> Option<TopicId> {
+    Some(TopicId(topic.uuid("TopicId"))).filter(|id| id.0 != 0)
+}
+
+/// Returns the fields `ErrorCode` and `ErrorMessage`.
+fn error_fields(error: Option<ApiError>) -> Struct {
+    let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
+    fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
+}
+
+/// Shortens an error message to about [`LONGEST_MESSAGE`] bytes.
+fn error_message(message: &str) -> String {
+    message
+        .char_indices()
+        .take_while(|(position, _)| *position < LONGEST_MESSAGE)
+        .map(|(_, letter)| letter)
+        .collect()
+}
+
+impl Translation {
+    /// Creates a translation with a fixed response, which does not depend on the broker's state.
+    fn immediate(response: Struct) -> Translation {
+        Translation { requests: Vec::new(), respond: Box::new(|_, _| Ok(Some(response))) }
+    }
+
+    /// Creates a translation that sends the broker one request, whose response has the type `R`.
+    fn one<R: TryFrom<Response>>(
+        request: impl Into<Request>,
+        respond: impl FnOnce(R, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        Translation::many(vec![request.into()], |mut responses, context| {
+            respond(responses.remove(0), context)
+        })
+    }
+
+    /// Creates a translation with one request that a KRaft broker forwards to the controller. `respond` gets an error
+    /// if the controller rejects the whole request or the forwarding times out.
+    fn forwarded<R: TryFrom<Response, Error = Response>>(
+        request: impl Into<Request>,
+        respond: impl FnOnce(Result<R, ApiError>, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        Translation::one(request, |response: Response, context| {
+            let refusal =
+                |other: Response| other.refusal().cloned().expect("a response is a result or a refusal");
+            respond(R::try_from(response).map_err(|other| refusal(other).into()), context)
+        })
+    }
+
+    /// Creates a translation that sends the broker any number of requests, whose responses have the type `R`.
+    fn many<R: TryFrom<Response>>(
+        requests: Vec<Request>,
+        respond: impl FnOnce(Vec<R>, &mut Context<'_>) -> Struct + 'static,
+    ) -> Translation {
+        let typed = |response| R::try_from(response).ok().expect("a response has the type of its request");
+        let respond = move |responses: Vec<Response>, context: &mut Context<'_>| {
+            Ok(Some(respond(responses.into_iter().map(typed).collect(), context)))
+        };
+        Translation { requests, respond: Box::new(respond) }
+    }
+}

@@ -1,0 +1,129 @@
+//! The context for translating a request: the receiving broker, the request header, and the state that all connections
+//! to the cluster share.
+
+use crate::era::Release;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{BrokerId, Topic, TopicId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The most different topic names that the clients of one cluster can use in their requests. The names are never
+/// freed. A further name gets POLICY_VIOLATION.
+pub const MOST_TOPIC_NAMES: usize = 100_000;
+
+/// The host and port that a broker advertises to clients.
+pub type Address = (Arc<str>, u16);
+
+/// The state that all connections to one cluster share.
+#[derive(Debug, Default)]
+pub(crate) struct Cluster {
+    pub addresses: BTreeMap<BrokerId, Address>,
+    /// The rack of each broker, as the latest response has given it.
+    racks: BTreeMap<BrokerId, Option<Arc<str>>>,
+    pub is_memory_full: bool,
+    names: BTreeSet<&'static str>,
+    /// The topic name for each topic id that was sent in a response. Clients learn topic ids only from responses, so
+    /// they can know no other ids.
+    topics_by_id: BTreeMap<TopicId, Topic>,
+    /// The ids that responses have contained for each topic name, oldest first.
+    ids_by_topic: BTreeMap<Topic, Vec<TopicId>>,
+    /// The largest number of partitions that a Metadata response has listed for each topic id.
+    partition_counts: BTreeMap<TopicId, usize>,
+}
+
+/// The header of a request, and the broker that receives it.
+#[derive(Clone, Debug)]
+pub(crate) struct Origin {
+    pub broker: BrokerId,
+    pub release: Release,
+    pub version: i16,
+    pub client_id: Arc<str>,
+}
+
+/// The context of one request.
+pub(crate) struct Context<'a> {
+    /// The broker that receives the request.
+    pub broker: BrokerId,
+    /// The Kafka release of that broker.
+    pub release: Release,
+    /// The API version of the request.
+    pub version: i16,
+    pub client_id: Arc<str>,
+    cluster: &'a mut Cluster,
+}
+
+impl Context<'_> {
+    pub fn new(origin: Origin, cluster: &mut Cluster) -> Context<'_> {
+        let Origin { broker, release, version, client_id } = origin;
+        Context { broker, release, version, client_id, cluster }
+    }
+
+    /// Returns the topic with this name, whether or not it exists.
+    ///
+    /// # Errors
+    /// INVALID_TOPIC_EXCEPTION if no topic can have the name, and POLICY_VIOLATION beyond [`MOST_TOPIC_NAMES`]. Most
+    /// APIs report both as UNKNOWN_TOPIC_OR_PARTITION.
+    pub fn topic(&mut self, name: &str) -> Result<Topic, ErrorCode> {
+        if !Topic::is_legal_name(name) {
+            return Err(KafkaError::InvalidTopic.into());
+        }
+        let names = &mut self.cluster.names;
+        if names.len() >= MOST_TOPIC_NAMES && !names.contains(name) {
+            return Err(KafkaError::PolicyViolation.into());
+        }
+        let topic = Topic::new(name);
+        names.insert(topic.name());
+        Ok(topic)
+    }
+
+    /// Returns the topic that has or had this id. The broker must still check that the id is current.
+    ///
+    /// # Errors
+    /// UNKNOWN_TOPIC_ID if no response has contained the id.
+    pub fn topic_by_id(&self, id: TopicId) -> Result<Topic, ErrorCode> {
+        self.cluster.topics_by_id.get(&id).copied().ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
+    }
+
+    /// Remembers a topic id that a response contains.
+    pub fn learn_topic_id(&mut self, topic: Topic, id: TopicId) {
+        if self.cluster.topics_by_id.insert(id, topic).is_none() {
+            self.cluster.ids_by_topic.entry(topic).or_default().push(id);
+        }
+    }
+
+    /// Returns the ids that responses have contained for a topic name, oldest first.
+    pub fn ids_of(&self, topic: Topic) -> &[TopicId] {
+        self.cluster.ids_by_topic.get(&topic).map_or(&[], Vec::as_slice)
+    }
+
+    /// Remembers how many partitions a Metadata response lists for a topic id.
+    pub fn learn_partition_count(&mut self, id: TopicId, count: usize) {
+        let known = self.cluster.partition_counts.entry(id).or_default();
+        *known = count.max(*known);
+    }
+
+    /// Returns whether a Metadata response has listed this partition of a topic id.
+    pub fn has_listed_partition(&self, id: TopicId, partition: i32) -> bool {
+        usize::try_from(partition).is_ok_and(|number| Some(&number) < self.cluster.partition_counts.get(&id))
+    }
+
+    /// Returns the advertised host and port of a broker, or an empty host and -1 for any other node.
+    pub fn address(&self, broker: BrokerId) -> (Arc<str>, i32) {
+        let address = self.cluster.addresses.get(&broker);
+        address.map_or((Arc::default(), -1), |(host, port)| (host.clone(), i32::from(*port)))
+    }
+
+    /// Remembers the rack that a response gives for a broker.
+    pub fn learn_rack(&mut self, broker: BrokerId, rack: Option<Arc<str>>) {
+        self.cluster.racks.insert(broker, rack);
+    }
+
+    pub fn rack(&self, broker: BrokerId) -> Option<Arc<str>> {
+        self.cluster.racks.get(&broker)?.clone()
+    }
+
+    /// Returns whether the process has reached its memory limit, so that new records and partitions must be refused.
+    pub fn is_memory_full(&self) -> bool {
+        self.cluster.is_memory_full
+    }
+}
