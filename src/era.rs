@@ -140,6 +140,11 @@ impl Release {
         releases.iter().copied().filter(|release| self < *release).min()
     }
 
+    /// Returns whether a change from this release to `other` is an upgrade. Behaviour must depend on rules instead.
+    pub fn is_older_than(self, other: Release) -> bool {
+        self < other
+    }
+
     /// Returns whether two ranges of releases are adjacent, which means that Kafka published no release between them.
     pub fn follow_each_other(one: ReleaseRange, next: ReleaseRange) -> bool {
         !RELEASES.iter().any(|release| release.is_in(&[(one.1, next.0)]))

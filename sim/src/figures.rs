@@ -409,7 +409,7 @@ type Times = (Micros, Micros);
 /// Describes one kind of outage: names the worst partition, and counts the others.
 /// Returns `None` if no partition had such an outage.
 fn outage_in_words(outage_kind: &str, all: Vec<(Times, String)>) -> Option<String> {
-    let all: Vec<_> = all.into_iter().filter(|((longest, _), _)| *longest > Micros::ZERO).collect();
+    let all: Vec<_> = all.into_iter().filter(|((longest, _), _)| longest.millis() > 0).collect();
     let ((longest, total), worst_partition) = all.iter().rev().max_by_key(|((longest, _), _)| *longest)?;
     let partitions = match all.len() - 1 {
         0 => worst_partition.clone(),

@@ -45,7 +45,7 @@ limits! {
         "client names must fit the columns of the printed output";
     THREADS: u32 = 1_000, "number of threads in a client application",
         "real client applications use fewer threads than this limit";
-    BROKER_THREADS: u32 = 1_024, "number of threads in one pool of a broker whose machine is described",
+    BROKER_THREADS: u32 = 1_024, "number of threads in one thread pool of a broker",
         "real brokers use far fewer threads than this limit";
     STEP_RECORDS: u64 = 1_000_000, "number of records that one scenario step produces",
         "the simulator keeps every record in memory, to check at the end of the run what happened to it";

@@ -37,10 +37,11 @@ pub use topic_name::validate as validate_topic_name;
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{Command, Delivery, OperatorError};
 use crate::era::Era;
-use crate::ids::{CallId, NodeId, TopicPartition};
+use crate::ids::{BrokerId, CallId, NodeId, TopicPartition};
 use crate::messages::Response;
 use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
+use crate::messages::unregister_broker::UnregisterBrokerRequest;
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Channel, Effect, Entropy, Env, Input, Node};
 use crate::phases::Phase;
@@ -81,6 +82,8 @@ pub struct Operator {
     /// Queued changes of client quotas. [`Operator::prepare_quota_change`] adds a change, which waits here until its
     /// admin command starts.
     quota_changes: VecDeque<AlterClientQuotasRequest>,
+    /// The brokers of the unregistrations that are prepared but not started.
+    unregistrations: VecDeque<BrokerId>,
     running: Running,
     /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
@@ -255,6 +258,7 @@ impl Operator {
             waiting: VecDeque::new(),
             moves: VecDeque::new(),
             quota_changes: VecDeque::new(),
+            unregistrations: VecDeque::new(),
             running: Running::Nothing,
             unclean: BTreeSet::new(),
             wake_at: Time::NEVER,
@@ -285,6 +289,13 @@ impl Operator {
     pub fn prepare_quota_change(&mut self, request: AlterClientQuotasRequest) -> Command {
         self.quota_changes.push_back(request);
         Command::AlterBrokerConfig { broker: None, settings: BTreeMap::new() }
+    }
+
+    /// Prepares `kafka-cluster.sh unregister`, and returns the command that starts it. [`Command`] cannot gain a
+    /// variant, so the command is a cancellation of no reassignments.
+    pub fn prepare_unregistration(&mut self, broker: BrokerId) -> Command {
+        self.unregistrations.push_back(broker);
+        Command::CancelReassignments(Vec::new())
     }
 
     fn on_session(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
@@ -333,6 +344,13 @@ impl Operator {
                         let tool = ControllerRequest::to_any_broker(request.into());
                         self.begin(BrokerTool::OfController(Box::new(tool)), env);
                     }
+                }
+                Some(Command::CancelReassignments(none))
+                    if none.is_empty() && !self.unregistrations.is_empty() =>
+                {
+                    let broker = self.unregistrations.pop_front().expect("an unregistration is prepared");
+                    let tool = ControllerRequest::to_any_broker(UnregisterBrokerRequest { broker }.into());
+                    self.begin(BrokerTool::OfController(Box::new(tool)), env);
                 }
                 Some(Command::ListTransactions) => {
                     self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(None)), env);

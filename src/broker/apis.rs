@@ -273,6 +273,7 @@ impl Broker {
                 | Request::IncrementalAlterConfigs(_)
                 | Request::AlterClientQuotas(_)
                 | Request::UpdateFeatures(_)
+                | Request::UnregisterBroker(_)
                 | Request::AddRaftVoter(_)
                 | Request::RemoveRaftVoter(_)),
                 control,

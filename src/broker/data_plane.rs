@@ -264,6 +264,12 @@ impl DataPlane {
                 }
             };
             failed.extend(done.err().map(|error| (partition, error)));
+            // With KRaft, a broker in a controlled shutdown stops fetching a partition when it leaves the ISR, even if
+            // the leader epoch stays the same (`ReplicaManager.applyLocalFollowersDelta`).
+            let uses_kraft = matches!(leaders, Leaders::Registered(_));
+            if self.is_shutting_down && uses_kraft && !state.isr.contains(&self.config.id) {
+                self.fetchers.remove(partition);
+            }
         }
         to_fetch.iter().for_each(|follower| self.fetchers.remove(follower.partition));
         self.truncate_to_high_watermarks(&mut to_fetch, env);

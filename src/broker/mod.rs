@@ -137,6 +137,18 @@ impl Broker {
         }
     }
 
+    /// Returns whether [`Broker::use_wrong_cluster_id`] has changed the broker's cluster id.
+    pub fn has_wrong_cluster_id(&self) -> bool {
+        matches!(&self.control, ControlPlane::KRaft(control) if control.has_wrong_cluster_id())
+    }
+
+    /// Gives a KRaft broker that has never run the id of another cluster, so that the controllers refuse its fetches.
+    pub fn use_wrong_cluster_id(&mut self) {
+        if let ControlPlane::KRaft(control) = &mut self.control {
+            control.use_wrong_cluster_id();
+        }
+    }
+
     /// Returns the ZooKeeper control plane, or `None` in KRaft mode.
     fn with_zookeeper(&self) -> Option<&ZooKeeperControl> {
         match &self.control {

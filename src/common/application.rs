@@ -21,6 +21,47 @@ pub struct Processing {
     pub once_per_key: bool,
 }
 
+/// The options of a consumer's application beyond [`Processing`]: varying processing times, exceptions, and what it
+/// commits.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct ApplicationOptions {
+    /// The longest processing time of a record. Times are spread evenly from [`Processing::per_record`] up to this one.
+    pub longest_processing: Option<Micros>,
+    /// The seed from which the processing time of each record is derived.
+    pub seed: u64,
+    /// The values of the records whose processing throws an exception.
+    pub throws_on: Vec<bytes::Bytes>,
+    /// With the value N, processing also throws for every Nth offset of each partition.
+    pub throws_every: Option<u32>,
+    /// How often such a record throws before it succeeds. `None` if it always throws.
+    pub throws_times: Option<u32>,
+    /// What the application does when processing or `poll` throws.
+    pub after_exception: AfterException,
+    /// With [`AfterException::Retry`], how often a record is tried before it is skipped.
+    pub attempts: u32,
+    /// Whether the application commits the offset after its last processed record instead of the consumer's position.
+    pub commits_last_record: bool,
+    /// Whether the application stops before each commit until it is told to poll again. Its driver uses the pause to
+    /// flush a producer.
+    pub flushes_before_commit: bool,
+}
+
+/// What a consumer's application does after an exception.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum AfterException {
+    /// The exception ends the poll loop. If a record threw it, the application closes the consumer.
+    #[default]
+    Close,
+    /// The application catches the exception around the whole loop body, so it drops the rest of the polled records.
+    PollAgain,
+    /// The application catches the exception around each record, and continues with the next record.
+    SkipRecord,
+    /// The application seeks back to the record and polls it again.
+    Retry,
+}
+
 /// When a consumer's application commits offsets explicitly.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum Commits {

@@ -16,7 +16,7 @@ pub mod rebalance_event;
 pub mod topic_pattern;
 pub mod znode;
 
-pub use application::{Commits, Processing, RecordRange};
+pub use application::{AfterException, ApplicationOptions, Commits, Processing, RecordRange};
 pub use assignor::{Assignor, CustomAssignment, CustomAssignor};
 pub(crate) use component::Component;
 pub use controller_states::{PartitionState, ReplicaState};

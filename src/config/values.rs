@@ -167,7 +167,9 @@ impl<'a> Values<'a> {
 
     /// Reads an integer. A value that is too large for `T` is rejected, and a negative value reads as zero.
     pub(super) fn number<T: TryFrom<i64>>(&self, names: &[&str]) -> Result<Option<T>, ConfigError> {
-        self.read(names, "a smaller number", |_, text| T::try_from(text.parse::<i64>().ok()?.max(0)).ok())
+        self.read(names, "an integer within the range of this setting", |_, text| {
+            T::try_from(text.parse::<i64>().ok()?.max(0)).ok()
+        })
     }
 
     /// Reads a duration. The last part of the setting's name gives the unit.

@@ -15,12 +15,16 @@
 //! of two ways. It either commits only up to the first unprocessed record, or it also commits unprocessed records, as
 //! `enable.auto.commit` does.
 //!
-//! Left out: handling exceptions out of `poll`, after which this application stops using the consumer.
+//! The module `exceptions` handles records whose processing throws.
+
+mod exceptions;
 
 use super::work::{RecordRange, Work};
-pub use crate::common::{Commits, Processing};
+pub use crate::common::{AfterException, ApplicationOptions, Commits, Processing};
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// How long `poll` waits for records (`poll(Duration)`).
 pub const POLL_TIMEOUT: Micros = Micros(1_000_000);
@@ -67,6 +71,17 @@ pub struct Application {
     has_stopped_polling: bool,
     /// Whether the application has made a call to `poll` that [`Self::begins_to_poll`] has not reported yet.
     has_called: bool,
+    options: Arc<ApplicationOptions>,
+    /// If the application commits behind its last record: the offset after that record, for each assigned partition.
+    processed_to: BTreeMap<TopicPartition, Offset>,
+    /// Whether an application that flushes before it commits may make its next commit.
+    has_flushed: bool,
+    /// How often each record has thrown.
+    exceptions: BTreeMap<(TopicPartition, Offset), u32>,
+    /// The time of the last call to `poll`.
+    polled_at: Time,
+    /// The offset to which the application last sought in each partition, to retry a record.
+    retried_from: BTreeMap<TopicPartition, Offset>,
 }
 
 impl Application {
@@ -80,9 +95,25 @@ impl Application {
             owes_commit: false,
             has_stopped_polling: false,
             has_called: false,
+            options: Arc::default(),
+            processed_to: BTreeMap::new(),
+            has_flushed: false,
+            exceptions: BTreeMap::new(),
+            polled_at: now,
+            retried_from: BTreeMap::new(),
         };
         application.poll(now);
         application
+    }
+
+    pub(super) fn set_options(&mut self, options: &Arc<ApplicationOptions>) {
+        self.work.variation = options.longest_processing.map(|longest| (longest, options.seed));
+        self.options = Arc::clone(options);
+    }
+
+    /// Returns whether the application has processed its records, and waits for its driver to flush a producer.
+    pub fn awaits_flush(&self) -> bool {
+        self.options.flushes_before_commit && self.owes_commit && self.doing == Doing::Nothing
     }
 
     /// Calls `poll`, unless the application has stopped polling.
@@ -92,7 +123,7 @@ impl Application {
             return;
         }
         self.polls += 1;
-        self.has_called = true;
+        (self.has_called, self.polled_at) = (true, now);
         self.doing = Doing::Polls { until: now + POLL_TIMEOUT };
     }
 
@@ -115,6 +146,9 @@ impl Application {
     pub fn set_polling(&mut self, polls: bool, now: Time) {
         self.has_stopped_polling = !polls;
         match self.doing {
+            Doing::Nothing if polls && self.awaits_flush() => {
+                (self.has_flushed, self.doing) = (true, Doing::Works { until: now });
+            }
             Doing::Nothing if polls => self.poll(now),
             Doing::Polls { .. } if !polls => self.doing = Doing::Nothing,
             _ => {}
@@ -166,7 +200,29 @@ impl Application {
         let threads = self.processing.threads.max(1) as usize;
         let done = self.work.done(now, self.processing.per_record, threads);
         self.owes_commit |= !done.is_empty() && self.commits_when_done();
+        if self.options.commits_last_record {
+            done.iter().for_each(|records| self.advance_commit(records.partition, records.to));
+        }
         done
+    }
+
+    fn advance_commit(&mut self, partition: TopicPartition, to: Offset) {
+        self.processed_to.insert(partition, to);
+    }
+
+    /// Forgets the last processed record of each partition that is no longer assigned.
+    pub(super) fn on_assignment(&mut self, assigned: &[TopicPartition]) {
+        self.processed_to.retain(|partition, _| assigned.contains(partition));
+    }
+
+    /// Returns the offset that the application commits explicitly for a partition in which the consumer is at
+    /// `position`, or `None` if it leaves the partition out.
+    pub(super) fn offset_to_commit(&self, partition: TopicPartition, position: Offset) -> Option<Offset> {
+        let offset = self.commits_up_to(partition).map_or(position, |undone| undone.min(position));
+        match self.options.commits_last_record && self.commits_when_done() {
+            true => Some(offset.min(*self.processed_to.get(&partition)?)),
+            false => Some(offset),
+        }
     }
 
     /// Returns the time at which the application finishes processing its next record.
@@ -189,6 +245,10 @@ impl Application {
     /// Decides whether the application commits offsets or calls `poll` again. Called when it has processed its records,
     /// or when `poll` has returned none. Returns its commit mode if it commits now, and `None` otherwise.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
+        if self.options.flushes_before_commit && self.owes_commit && !std::mem::take(&mut self.has_flushed) {
+            (self.has_stopped_polling, self.doing) = (true, Doing::Nothing);
+            return None;
+        }
         if std::mem::take(&mut self.owes_commit) {
             self.doing = Doing::Commits { works_then: false };
             return Some(self.processing.commits);

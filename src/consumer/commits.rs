@@ -113,11 +113,14 @@ impl Consumer {
         // The application's worker threads may not have processed all records that `poll` has returned. If the
         // application commits only processed records, commit only up to the first unprocessed one.
         let up_to = |(partition, position): (TopicPartition, Position)| {
-            let undone = application.commits_up_to(partition).filter(|_| asked);
-            let offset = undone.map_or(position.offset, |undone| undone.min(position.offset));
-            (partition, offset, position.offset_epoch.filter(|_| offset == position.offset))
+            let offset = if asked {
+                application.offset_to_commit(partition, position.offset)?
+            } else {
+                position.offset
+            };
+            Some((partition, offset, position.offset_epoch.filter(|_| offset == position.offset)))
         };
-        positions.map(up_to).collect()
+        positions.filter_map(up_to).collect()
     }
 
     /// Queues an OffsetCommit request for all valid positions of the consumer. Returns false if there are none, or if

@@ -19,6 +19,7 @@ use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, RebalanceEvent};
 use super::subscription_state::{AssignedPartition, FetchState, Position};
 use crate::command::{Command, Delivery, MemberCommand, StartAt};
+use crate::common::ApplicationOptions;
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
@@ -269,6 +270,20 @@ impl Member {
 }
 
 impl Consumer {
+    /// Returns the options of the consumer's application.
+    pub fn application_options(&self) -> &ApplicationOptions {
+        &self.application_options
+    }
+
+    /// Sets the options of the consumer's application. Send [`MemberCommand::Process`] afterwards, so that they also
+    /// apply to the records that are waiting.
+    pub fn set_application_options(&mut self, options: ApplicationOptions) {
+        self.application_options = std::sync::Arc::new(options);
+        if let Some(member) = &mut self.member {
+            member.application.set_options(&self.application_options);
+        }
+    }
+
     /// Returns the consumer's group state, if it has any.
     pub fn member(&self) -> Option<&Member> {
         self.member.as_deref()
@@ -343,7 +358,7 @@ impl Consumer {
     }
 
     /// Handles `seek()`, and discards the partition's buffered records.
-    fn seek_as_member(&mut self, partition: TopicPartition, start: StartAt, env: &mut Env<'_>) {
+    pub(super) fn seek_as_member(&mut self, partition: TopicPartition, start: StartAt, env: &mut Env<'_>) {
         self.seek(partition, start, env);
         self.member_mut().held.retain(|held| held.partition != partition);
         if let Some(assigned) = self.subscriptions.find(partition) {
@@ -375,12 +390,13 @@ impl Consumer {
         self.subscriptions.partitions.clear();
         let former = self.member.take().map_or(Vec::new(), |member| member.calls);
         let mut member = Member::new(&self.config, &self.era, topics, self.processing, now);
+        member.application.set_options(&self.application_options);
         member.calls = former.into_iter().map(|(call, _)| (call, RequestPurpose::Former)).collect();
         &mut self.member.insert(Box::new(member)).membership
     }
 
     /// `KafkaConsumer.close`: auto-commits if enabled, and leaves the group when the commit completes or times out.
-    fn close(&mut self, env: &mut Env<'_>) {
+    pub(super) fn close(&mut self, env: &mut Env<'_>) {
         let timeout = CLOSE_TIMEOUT.min(self.config.request_timeout);
         let member = self.member_mut();
         if member.auto_commit.is_none() {
@@ -415,6 +431,7 @@ impl Consumer {
         let assigned = member.membership.assigned();
         self.subscriptions.partitions.retain(|known| assigned.contains(&known.partition));
         member.held.retain(|held| assigned.contains(&held.partition));
+        member.application.on_assignment(assigned);
         for partition in assigned {
             if self.subscriptions.find(*partition).is_none() {
                 let mut new = AssignedPartition::new(*partition);
@@ -424,12 +441,15 @@ impl Consumer {
         }
         for event in events {
             if matches!(event, RebalanceEvent::Threw(_) | RebalanceEvent::Refused(_)) {
-                // Kafka's `poll` throws this rebalance error as an exception, so stop the simulated application. If the
-                // application has already stopped, do not report the error.
+                // Kafka's `poll` throws this rebalance error as an exception. An application that has already stopped
+                // does not see it.
                 if member.application.has_ended() {
                     continue;
                 }
-                member.application.doing = Doing::Nothing;
+                match member.application.survives_exceptions() {
+                    true => member.membership.wait(env.now),
+                    false => member.application.doing = Doing::Nothing,
+                }
             }
             env.push(Effect::Deliver(Delivery::Rebalanced(event)));
         }

@@ -187,7 +187,7 @@ impl Membership {
     /// Returns the times of the member's first and latest JoinGroup request in the rebalance that is in progress.
     /// Kafka's metric `rebalance-latency-max` starts at the first.
     pub fn join_requests(&self) -> Option<(Time, Time)> {
-        self.join_requests
+        self.join_requests.filter(|_| self.wants_to_join() || self.waiting.is_some())
     }
 
     /// Returns the generation of the member's last completed rebalance, and its [`Membership::join_requests`].

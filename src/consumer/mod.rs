@@ -90,6 +90,7 @@ pub struct Consumer {
     /// The settings of the simulated application, such as its processing time per record and when it commits. Used if
     /// the consumer is in a group.
     processing: Processing,
+    application_options: std::sync::Arc<application::ApplicationOptions>,
     /// The consumer's group membership and offset commit state. `None` until the consumer subscribes, or until a
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
@@ -143,6 +144,7 @@ impl Consumer {
             wanted: Vec::new(),
             era,
             processing: Processing::default(),
+            application_options: Default::default(),
             member: None,
             ahead: Default::default(),
             config,

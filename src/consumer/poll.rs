@@ -27,6 +27,8 @@ use super::record_offsets::record_ranges;
 use super::subscription_state::{FetchState, Position};
 use super::work::RecordRange;
 use crate::command::Delivery;
+use crate::command::StartAt;
+use crate::common::AfterException;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
@@ -240,17 +242,30 @@ impl Consumer {
     }
 
     /// Tells the simulator which records the consuming application has finished processing.
+    /// Returns whether a record has thrown an exception, which changes what the application does next.
     #[inline]
-    fn report_processed(&mut self, env: &mut Env<'_>) {
+    fn report_processed(&mut self, env: &mut Env<'_>) -> bool {
         for portion in self.member_mut().application.done(env.now) {
             env.push(Effect::Deliver(Delivery::Worked(portion)));
         }
+        let Some(exception) = self.member_mut().application.take_exception(env.now) else { return false };
+        let (partition, offset, then) = (exception.partition, exception.offset, exception.then);
+        env.note(|| Note::Client(ClientNote::RecordThrew { partition, offset, then }));
+        for (partition, offset) in exception.seeks {
+            self.seek_as_member(partition, StartAt::Offset(offset), env);
+        }
+        if then == AfterException::Close && !self.member_mut().is_closed() {
+            self.close(env);
+        }
+        true
     }
 
     /// Runs when the application has processed all records from the last `poll`, or when `poll` returned none. The
     /// application commits its offsets if it is configured to, and then polls again.
     fn finish_work(&mut self, env: &mut Env<'_>) {
-        self.report_processed(env);
+        if self.report_processed(env) {
+            return;
+        }
         match self.member_mut().application.on_work_done(env.now) {
             None => {}
             Some(Commits::AfterWork) => self.commit_and_wait(env.now),
@@ -351,10 +366,13 @@ impl Consumer {
             has_moved = true;
             // Give the application only the offset ranges that contain records. The offsets between those ranges belong
             // to transaction markers, aborted records, and records that compaction has removed.
-            for range in batches.iter().flat_map(|batch| record_ranges(batch, position.offset)) {
-                let (from, to) = (range.start, range.end.min(next.offset));
-                if from < to {
-                    member.application.take(RecordRange { partition, from, to });
+            for batch in &batches {
+                for range in record_ranges(batch, position.offset) {
+                    let (from, to) = (range.start, range.end.min(next.offset));
+                    if from < to {
+                        member.application.take(RecordRange { partition, from, to });
+                        member.application.find_throwing(partition, from..to, batch);
+                    }
                 }
             }
             env.push(Effect::Deliver(Delivery::Polled {

@@ -7,7 +7,7 @@
 pub use crate::common::RecordRange;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// A consumed record that one of the application's threads is processing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -22,6 +22,20 @@ struct Busy {
 pub struct Work {
     waits: VecDeque<RecordRange>,
     busy: Vec<Busy>,
+    /// If processing times vary: the longest time, and the seed from which each record's time is derived.
+    pub(super) variation: Option<(Micros, u64)>,
+    /// The records whose processing will end with an exception.
+    pub(super) throwing: BTreeSet<(TopicPartition, Offset)>,
+    /// The record that has just thrown. No further record is started until the application has handled it.
+    pub(super) thrown: Option<(TopicPartition, Offset)>,
+}
+
+/// Returns the processing time of one record. It is `shortest`, unless processing times vary.
+fn time_of(variation: Option<(Micros, u64)>, shortest: Micros, of: TopicPartition, offset: Offset) -> Micros {
+    let Some((longest, seed)) = variation.filter(|(longest, _)| *longest > shortest) else { return shortest };
+    let key = [seed.to_le_bytes(), i64::from(of.partition).to_le_bytes(), offset.0.to_le_bytes()].concat();
+    let draw = u128::from(twox_hash::XxHash32::oneshot(0, &key));
+    shortest + Micros(((draw * u128::from(longest.0 - shortest.0 + 1)) >> 32) as u64)
 }
 
 impl Work {
@@ -40,7 +54,8 @@ impl Work {
     pub fn begin(&mut self, at: Time, each: Micros, threads: usize) {
         while self.busy.len() < threads {
             let Some(portion) = self.waits.front_mut() else { return };
-            self.busy.push(Busy { until: at + each, partition: portion.partition, offset: portion.from });
+            let until = at + time_of(self.variation, each, portion.partition, portion.from);
+            self.busy.push(Busy { until, partition: portion.partition, offset: portion.from });
             portion.from.0 += 1;
             if portion.from >= portion.to {
                 self.waits.pop_front();
@@ -61,8 +76,13 @@ impl Work {
         };
         while let Some(index) = self.first_done().filter(|index| self.busy[*index].until <= now) {
             let Busy { until, partition, offset } = self.busy.remove(index);
+            if self.throwing.remove(&(partition, offset)) {
+                self.thrown = Some((partition, offset));
+                break;
+            }
             add(RecordRange { partition, from: offset, to: offset + 1 });
-            if each == Micros::ZERO && threads == 1 && self.busy.is_empty() {
+            let is_instant = each == Micros::ZERO && self.variation.is_none() && self.throwing.is_empty();
+            if is_instant && threads == 1 && self.busy.is_empty() {
                 // The application's processing time per record is zero, so mark all waiting records as processed at
                 // once.
                 self.waits
@@ -88,8 +108,19 @@ impl Work {
     /// processing time per record, for the records that are still waiting.
     pub fn ends_at(&self, now: Time, each: Micros) -> Time {
         let begun = self.busy.iter().map(|busy| busy.until).max().unwrap_or(now);
+        if self.variation.is_some() {
+            let records =
+                self.waits.iter().flat_map(|it| (it.from.0..it.to.0).map(|at| (it.partition, Offset(at))));
+            return records.fold(begun, |end, (of, offset)| end + time_of(self.variation, each, of, offset));
+        }
         let left: i64 = self.waits.iter().map(|portion| portion.to - portion.from).sum();
         begun + Micros(each.0 * left.unsigned_abs())
+    }
+
+    /// Drops the waiting records, and returns them in order.
+    pub(super) fn drop_waiting(&mut self) -> VecDeque<RecordRange> {
+        self.throwing.clear();
+        std::mem::take(&mut self.waits)
     }
 
     /// Returns the offset of a partition's first unprocessed record.
@@ -125,6 +156,21 @@ mod tests {
         assert_eq!(work.first_undone(TopicPartition::new("t", 0)), Some(Offset(7)));
         assert_eq!(work.done(Time(130), Micros(10), 1), [portion(7, 8)]);
         assert_eq!(work.next_done_at(), Time::NEVER);
+    }
+
+    #[test]
+    fn varying_times_stay_in_their_range_and_add_up_to_the_end_of_the_work() {
+        let mut work = Work { variation: Some((Micros(1000), 7)), ..Work::default() };
+        work.add(portion(0, 200));
+        work.begin(Time(0), Micros(10), 1);
+        let (end, mut now, mut times) = (work.ends_at(Time(0), Micros(10)), Time(0), BTreeSet::new());
+        while work.next_done_at() != Time::NEVER {
+            times.insert(work.next_done_at().since(now).0);
+            now = work.next_done_at();
+            work.done(now, Micros(10), 1);
+        }
+        assert_eq!(now, end);
+        assert!(times.len() > 100 && times.iter().all(|time| (10..=1000).contains(time)), "{times:?}");
     }
 
     #[test]

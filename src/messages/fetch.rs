@@ -235,6 +235,9 @@ impl FetchRequest {
     /// with `read_committed`.
     pub const REAL_CLIENT: Option<BrokerEpoch> = Some(BrokerEpoch(-1));
 
+    /// The `replica_epoch` value that marks a fetch of the metadata log whose `cluster_id` is that of another cluster.
+    pub(crate) const OTHER_CLUSTER: Option<BrokerEpoch> = Some(BrokerEpoch(-2));
+
     /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
         self.keep_to(version);

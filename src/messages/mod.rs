@@ -98,6 +98,7 @@ pub mod segment_offsets;
 pub mod stop_replica;
 pub mod sync_group;
 pub mod txn_offset_commit;
+pub mod unregister_broker;
 pub mod update_features;
 pub mod update_metadata;
 pub mod vote;
@@ -415,6 +416,8 @@ apis! {
     remove_raft_voter: RemoveRaftVoter(RemoveRaftVoterRequest, RemoveRaftVoterResponse) = 81, RaftAdmin;
     /// Any request to ZooKeeper, or its response. These messages use ZooKeeper's protocol, not Kafka's.
     zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1, Broker;
+    /// An operator removes a broker's registration from a KRaft cluster.
+    unregister_broker: UnregisterBroker(UnregisterBrokerRequest, UnregisterBrokerResponse) = 64, ControllerAdmin;
 
     // APIs that only real clients use: cluster metadata.
     /// A client asks which API versions and features a broker supports.
@@ -528,6 +531,7 @@ impl Response {
             Response::AlterConfigs(response) => response.outcome.as_ref().err(),
             Response::AlterClientQuotas(response) => response.outcome.as_ref().err(),
             Response::ElectLeaders(response) => response.outcome.as_ref().err(),
+            Response::UnregisterBroker(response) => response.outcome.as_ref().err(),
             Response::UpdateFeatures(response) => response.outcome.as_ref().err(),
             Response::AlterPartitionReassignments(response) => response.outcome.as_ref().err(),
             Response::ListPartitionReassignments(response) => response.outcome.as_ref().err(),

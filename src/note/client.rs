@@ -146,6 +146,15 @@ notes! {
             /// The broker whose idle connection the client closed.
             node: NodeId,
         },
+        /// The application threw an exception while it was processing a record.
+        RecordThrew {
+            /// The partition of the record.
+            partition: TopicPartition,
+            /// The offset of the record.
+            offset: Offset,
+            /// What the application does next.
+            then: crate::common::AfterException,
+        },
         /// The client lost its connection to a broker.
         ConnectionLost {
             /// The broker that the client lost its connection to.

@@ -64,6 +64,16 @@ notes! {
             /// The new broker epoch.
             epoch: BrokerEpoch,
         },
+        /// A controller rejects a fetch of the metadata log, because the broker was formatted with another cluster id.
+        ClusterIdRefused {
+            /// The broker that sent the fetch.
+            broker: BrokerId,
+        },
+        /// A controller has read a `metadata.version` that its release does not support, and must exit.
+        MetadataVersionUnsupported {
+            /// The feature level.
+            level: i16,
+        },
         /// The controller rejects the registration of a restarted broker, because its previous incarnation still counts
         /// as alive.
         RegistrationRefused {

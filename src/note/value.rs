@@ -77,6 +77,7 @@ macro_rules! as_value {
 
 as_value! {
     bool: |it, _| Value::Flag(*it);
+    crate::common::AfterException: |it, _| Value::Text(format!("{it:?}").into());
     i16: |it, _| Value::Number(i64::from(*it));
     i32: |it, _| Value::Number(i64::from(*it));
     i64: |it, _| Value::Number(*it);

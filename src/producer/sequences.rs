@@ -169,7 +169,7 @@ impl Sequences {
     }
 
     /// Adopts the id and epoch from the transaction coordinator, and resets the sequence numbers of all partitions.
-    fn reset_to(&mut self, identity: Identity) {
+    pub(super) fn reset_to(&mut self, identity: Identity) {
         self.id = ProducerId::Known(identity);
         self.partitions = PartitionMap::default();
         self.restarts.clear();

@@ -3,17 +3,20 @@
 //! The time of a broker's last heartbeat is not stored in the metadata log. Only the active controller knows it, and a
 //! newly active controller gives each broker a full session timeout.
 
+use super::topic_control::decide;
 use super::{ControllerResult, QuorumController, Task};
+use crate::command::refuse;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use crate::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerState};
 use crate::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
+use crate::messages::unregister_broker::UnregisterBrokerResponse;
 use crate::metadata::features;
 use crate::metadata::image::{MetadataImage, endpoint};
 use crate::metadata::records::{
     BrokerRegistrationChangeRecord, FenceBrokerRecord, MetadataRecord, ProducerIdsRecord,
-    RegisterBrokerRecord, UnfenceBrokerRecord,
+    RegisterBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord,
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, QuorumNote};
@@ -117,6 +120,10 @@ impl QuorumController {
                 false => self.handle_unclean_shutdown(broker, &mut records),
             }
         }
+        // A broker that was unregistered can still be an eligible leader replica.
+        if existing.is_none() && self.era.rules.former_life.is_removed() {
+            self.handle_unclean_shutdown(broker, &mut records);
+        }
         let has_directories = version.is_directory_assignment_supported();
         let register = RegisterBrokerRecord {
             broker_id: broker,
@@ -138,6 +145,25 @@ impl QuorumController {
         }
         self.schedule_stale_broker_check(false, env.now);
         ControllerResult { records, response: BrokerRegistrationResponse { epoch: Ok(epoch) }.into() }
+    }
+
+    /// Removes a broker's registration, and removes the broker from all ISRs. Its replicas stay assigned, and stay
+    /// eligible leader replicas.
+    pub(super) fn unregister_broker(&mut self, broker_id: BrokerId) -> ControllerResult {
+        let outcome = match self.state.brokers.get(&broker_id) {
+            None => refuse(
+                KafkaError::BrokerIdNotRegistered,
+                format!("Broker ID {broker_id} is not currently registered"),
+            ),
+            Some(registration) => {
+                let mut records = Vec::new();
+                self.remove_from_isrs(broker_id, &mut records);
+                records.push(UnregisterBrokerRecord { broker_id, broker_epoch: registration.epoch }.into());
+                Ok(records)
+            }
+        };
+        self.sessions.0.remove(&broker_id);
+        decide(outcome, |outcome| UnregisterBrokerResponse { outcome }.into())
     }
 
     pub(super) fn process_heartbeat(

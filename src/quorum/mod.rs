@@ -43,9 +43,11 @@ use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
 use crate::messages::{ApiKey, Request, Response};
+use crate::metadata::features;
 use crate::metadata::image::{BrokerRegistration, Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, NoOpRecord};
 use crate::metadata::snapshot::SnapshotGenerator;
+use crate::metadata::version::MetadataVersion;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
@@ -98,6 +100,8 @@ pub struct QuorumController {
     /// The bytes of committed metadata records that the controller has replayed since it last checked whether to write
     /// a snapshot.
     read_bytes: u64,
+    /// Whether this controller has replayed a `metadata.version` that its release does not support, which is fatal.
+    pub(crate) has_unsupported_version: bool,
     /// The epoch in which this controller is active. `None` on a standby.
     active: Option<LeaderEpoch>,
     /// The active controller's metadata image, including uncommitted records.
@@ -131,6 +135,7 @@ impl QuorumController {
             recent_changes: RecentChanges::default(),
             snapshots: SnapshotGenerator::new(config),
             read_bytes: 0,
+            has_unsupported_version: false,
             active: None,
             state: MetadataImage::default(),
             written_to: Offset::NONE,
@@ -191,6 +196,7 @@ impl QuorumController {
                 self.deleted_names.clear();
                 self.recent_changes.forget(env.now);
                 self.check_registration();
+                self.check_own_support(env);
                 (self.committed_to, self.changed_at) = (*last, *last);
                 self.snapshots.on_loaded(env.now);
             }
@@ -222,14 +228,27 @@ impl QuorumController {
                 self.changed_at = self.committed_to;
             }
             self.recent_changes.add(&record, change);
-            if matches!(record, MetadataRecord::RegisterController(_)) {
-                self.check_registration();
+            match record {
+                MetadataRecord::RegisterController(_) => self.check_registration(),
+                MetadataRecord::FeatureLevel(_) => self.check_own_support(env),
+                _ => {}
             }
         }
         self.read_bytes += batch.size();
         while self.waiting.front().is_some_and(|waiting| waiting.until <= self.committed_to) {
             let Some(done) = self.waiting.pop_front() else { return };
             env.reply(done.reply_to, done.response);
+        }
+    }
+
+    /// Fails the controller if its release does not support the committed `metadata.version`
+    /// (`FeatureControlManager.replay`).
+    fn check_own_support(&mut self, env: &mut Env<'_>) {
+        let Some(&level) = self.committed.features.get(MetadataVersion::FEATURE_NAME) else { return };
+        if !features::allows(&features::supported_by(self.era.release), MetadataVersion::FEATURE_NAME, level)
+        {
+            env.note(|| Note::Quorum(QuorumNote::MetadataVersionUnsupported { level }));
+            self.has_unsupported_version = true;
         }
     }
 
@@ -322,6 +341,7 @@ impl QuorumController {
                 return env.reply(reply_to, answer.into());
             }
             Request::BrokerRegistration(request) => self.register_broker(&request, env),
+            Request::UnregisterBroker(request) => self.unregister_broker(request.broker),
             Request::BrokerHeartbeat(request) => self.process_heartbeat(&request, env),
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),

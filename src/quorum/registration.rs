@@ -49,7 +49,7 @@ impl QuorumController {
 
     /// Sends this controller's registration. Does nothing if the controller is already registered, if the next retry is
     /// not due yet, or if `metadata.version` is too low.
-    pub(super) fn register(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
+    pub(crate) fn register(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let is_due = !self.registration.is_registered && self.registration.retry_at <= env.now;
         if !is_due || !self.committed.metadata_version().is_controller_registration_supported() {
             return;

@@ -124,6 +124,9 @@ impl Node for ControllerServer {
                 return env.push(Effect::Exit(ExitReason::QuorumFailed));
             }
             self.controller.on_event(&event, &mut self.raft, env);
+            if self.controller.has_unsupported_version {
+                return env.push(Effect::Exit(ExitReason::QuorumFailed));
+            }
         }
         self.controller.take_snapshot(&mut self.raft, env);
         if self.stops && self.raft.is_shut_down(env.now) {

@@ -143,6 +143,8 @@ pub struct RaftClient {
     /// expired at or before this time.
     last_poll: Time,
     pub(super) failed: bool,
+    /// Whether the node's storage was formatted with the id of another cluster.
+    pub(crate) has_wrong_cluster_id: bool,
 }
 
 impl RaftClient {
@@ -196,6 +198,7 @@ impl RaftClient {
             stops_at: None,
             last_poll: Time::ZERO,
             failed: false,
+            has_wrong_cluster_id: false,
             config,
         }
     }

@@ -40,6 +40,13 @@ impl RaftClient {
                 BeginQuorumEpochResponse { error, leader, epoch }.into()
             }
             Request::EndQuorumEpoch(request) => self.on_end_quorum_epoch(&request, env).into(),
+            Request::Fetch(request) if request.replica_epoch == FetchRequest::OTHER_CLUSTER => {
+                env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.replica }));
+                // Kafka's error is INCONSISTENT_CLUSTER_ID, which the released `KafkaError` does not have. The Raft
+                // client treats all errors of a whole response alike.
+                FetchResponse { error: Some(KafkaError::InvalidRequest), ..FetchResponse::of(Vec::new()) }
+                    .into()
+            }
             Request::Fetch(request) => return self.on_fetch(reply_to, request, env),
             Request::FetchSnapshot(request) => self.on_fetch_snapshot(&request, env).into(),
             Request::AddRaftVoter(request) => return self.on_add_voter(reply_to, request, env),
@@ -385,7 +392,7 @@ impl RaftClient {
         let end = self.log().map(MetadataLog::end).unwrap_or_default();
         FetchRequest {
             isolation: Default::default(),
-            replica_epoch: None,
+            replica_epoch: FetchRequest::OTHER_CLUSTER.filter(|_| self.has_wrong_cluster_id),
             replica: self.own,
             directory: Some(self.directory),
             max_wait: FETCH_MAX_WAIT,

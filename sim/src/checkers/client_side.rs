@@ -17,6 +17,7 @@ use super::history::{History, find};
 use super::ledger::{Outcome, Send};
 use super::transactions::End;
 use super::{Checks, Handed, LifeEvent, Violation};
+use crate::world::nodes::Nodes;
 use kafka::command::{Delivery, SendId};
 use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -228,6 +229,12 @@ impl ClientSide {
             _ => {}
         }
     }
+}
+
+/// Returns the seek that precedes these polled records, if the application has sought back to retry one of them.
+pub(super) fn own_seek(node: NodeId, delivery: &Delivery, nodes: &Nodes) -> Option<Handed> {
+    let Delivery::Polled { partition, from, .. } = *delivery else { return None };
+    nodes.member(node)?.application.retries_from(partition, from).then_some(Handed::Position(partition))
 }
 
 /// The records that show one kind of anomaly, such as being skipped by a consumer.

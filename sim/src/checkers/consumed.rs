@@ -9,7 +9,7 @@
 //! record counts as the same record.
 
 use super::spans::Spans;
-use crate::world::nodes::{Nodes, Process};
+use crate::world::nodes::Nodes;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -130,11 +130,9 @@ impl Reader {
     /// Returns the group of the consumer on `node`, or the consumer itself if it is not in a group.
     #[inline]
     pub fn on(node: NodeId, nodes: &Nodes) -> Reader {
-        let member = match &*nodes.slot(node).process {
-            Process::Consumer(consumer) => consumer.member(),
-            _ => None,
-        };
-        member.map_or(Reader::Alone(node), |member| Reader::Group(member.membership.group().clone()))
+        nodes
+            .member(node)
+            .map_or(Reader::Alone(node), |member| Reader::Group(member.membership.group().clone()))
     }
 
     /// Returns the name of this consumer group or standalone consumer, as printed in reports.

@@ -71,6 +71,8 @@ pub struct Send {
     pub is_deleted: bool,
     /// Whether the producer's process ended before this `send()` call was acknowledged or failed.
     pub is_orphan: bool,
+    /// When the producer's process ended, if `is_orphan`. Otherwise `Time::NEVER`.
+    orphaned_at: Time,
     order: Arc<Order>,
 }
 
@@ -149,10 +151,10 @@ impl Send {
     }
 
     /// Returns how long the application waited for the result of `send()`, or has waited until `now` if there is none
-    /// yet.
+    /// yet. The wait ends with the producer's process.
     pub fn waited(&self, now: Time) -> Micros {
         match self.outcome {
-            Outcome::Open => now.since(self.at),
+            Outcome::Open => now.min(self.orphaned_at).since(self.at),
             Outcome::Acked(at, _) | Outcome::Failed(at, ..) => at.since(self.at),
         }
     }
@@ -275,6 +277,7 @@ impl Ledger {
             rest: None,
             is_deleted: false,
             is_orphan: false,
+            orphaned_at: Time::NEVER,
             order: alike.map_or_else(|| Arc::new(order), |known| Arc::clone(&known.order)),
         };
         Arc::make_mut(&mut self.open).insert(send);
@@ -441,7 +444,7 @@ impl Ledger {
     }
 
     /// Marks the pending `send()` calls of a producer whose process has ended: they will never get a result.
-    pub(super) fn on_end(&mut self, producer: NodeId) {
+    pub(super) fn on_end(&mut self, producer: NodeId, now: Time) {
         if !self.producers.contains_key(&producer) {
             return;
         }
@@ -449,7 +452,8 @@ impl Ledger {
         let is_left = |send: &SendId| self.get(*send).is_some_and(|send| send.producer == producer);
         let left: Vec<SendId> = self.open.iter().copied().filter(is_left).collect();
         for send in left {
-            self.get_mut(send).expect("the send() call was just found").is_orphan = true;
+            let send = self.get_mut(send).expect("the send() call was just found");
+            (send.is_orphan, send.orphaned_at) = (true, now.min(send.orphaned_at));
         }
     }
 

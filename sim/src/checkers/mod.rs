@@ -355,6 +355,12 @@ impl Checks {
         Checks { force: force.collect(), on: true, ledger, clocks, ..Checks::default() }
     }
 
+    /// Stops checking the protocol invariants that are newer than a broker in `spec`, after a downgrade.
+    pub(crate) fn keep_only_those_of(&mut self, spec: &WorldSpec, in_force: &[String]) {
+        let other = Checks::new(spec, in_force);
+        self.force = self.force.iter().zip(other.force.iter()).map(|(own, other)| *own && *other).collect();
+    }
+
     /// Creates a `Checks` that checks no property and only records what producers sent.
     pub fn none(spec: &WorldSpec) -> Checks {
         Checks { ledger: Ledger::new(spec, &[]), ..Checks::default() }
@@ -472,7 +478,7 @@ impl Checks {
             self.history.on_process_event(*node, *life, nodes);
             self.client_side.on_process_event(*node, *life);
             if matches!(life, LifeEvent::Ended | LifeEvent::LostPower) {
-                self.ledger.on_end(*node);
+                self.ledger.on_end(*node, nodes.now);
             }
             if *life != LifeEvent::DiskDamaged {
                 self.no_silent_gap.on_process_event(*node);
@@ -572,6 +578,11 @@ impl Checks {
                 consumption,
                 ..
             } = self;
+            if let Some(seek) = client_side::own_seek(*node, delivery, nodes) {
+                no_silent_gap.on_handed(*node, &seek);
+                reset_for_cause.on_handed(*node, &seek);
+                client_side.on_handed(*node, &seek);
+            }
             let mut context = Context { at, event, nodes, ledger, force, findings };
             read_below_high_watermark::on_delivery(*node, delivery, history, &mut context);
             let differs = offset_unique::on_delivery(*node, delivery, history, &mut context);

@@ -10,6 +10,7 @@ use super::options::{
     trials, wall_time,
 };
 use super::perf::Perf;
+use super::report::Report;
 use super::serve::Serve;
 use super::sum::Sum;
 use super::view::View;
@@ -49,6 +50,7 @@ use std::time::Duration;
   trial shrink truncation/high-watermark -o small.json  find the smallest scenario with the same failure
   trial why small.json                                  explain a failure, and what would have prevented it
   trial new my-scenario --incident rolling-restart      create a scenario file from a template
+  trial report my-scenario.json --upgrade-to 4.4        show what incidents and an upgrade cost your clients
   trial help verbs                                      list the steps that a scenario can contain
   trial explore --era 2.8.0 --profile elections         search for bugs in a release with random trials
   trial museum                                          list the Kafka bugs that random trials find
@@ -100,6 +102,8 @@ pub enum Command {
     Follow(Follow),
     /// Run a scenario with several values of a setting, and compare the results.
     Sweep(Sweep),
+    /// Run standard incidents against your cluster, and report what they cost its clients.
+    Report(Report),
     /// Run Kafka's producer or consumer performance test on a model of the machines, and name the bottleneck.
     Perf(Box<Perf>),
     /// Find the smallest scenario that has the same failure, with the same cause.
@@ -123,8 +127,8 @@ pub enum Command {
 A scenario file refers to the schema by a relative path in its first line: `\"$schema\": \
 \"./scenario.schema.json\"`. `trial new` writes both files.")]
     Schema,
-    /// Create a scenario file from a template, with your number of brokers and a common incident.
-    New(New),
+    /// Create a scenario file with your cluster and a common incident.
+    New(Box<New>),
     /// Show help for a command, or list the steps, conditions or settings of scenario files.
     Help(Help),
     /// Print a completion script for a shell.
@@ -329,7 +333,7 @@ a scenario if the failure occurs with built-in clients. --budget and --tries app
 The same input always gives the same output, unless shrinking runs out of time. `shrink` tells you if that happens.
 Exit codes: 0 the scenario was shrunk, 2 bad input, such as a scenario that does not fail.")]
 pub struct Shrink {
-    /// The failing scenario, and the failure to preserve.
+    /// The scenario to shrink, and the failure that the smaller scenario must still have.
     #[command(flatten)]
     pub failing: Failing,
     /// The time limit for shrinking. The limit excludes the final runs of the shrunk scenario, in every Kafka release
@@ -457,7 +461,7 @@ pub struct Explore {
     /// Count a trial (random test run) as failing only if it violates this property. May be given several times.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
-    /// Use the brokers, topics, settings and clients of this scenario file. By default the cluster is random.
+    /// Use the cluster, the applications and the traffic of this scenario file. By default the cluster is random.
     #[arg(long, value_name = "FILE")]
     pub cluster: Option<String>,
     /// The Kafka settings to override.
@@ -631,8 +635,8 @@ not fail.
 others are still in the newest release.
 - It is unattributed: a Kafka bug that Trial does not know, or a bug in Trial.
 
-With --cluster, the brokers, topics, settings and clients come from a scenario file, whose steps are ignored. With \
---set, a setting has the same value in every trial. Faults and records are still random.
+With --cluster, the cluster, the applications and the traffic come from a scenario file, but not its faults. With \
+--set, a setting has the same value in every trial.
 
 Exit codes: 0 no trial fails, 1 a trial fails, 2 bad input or a file cannot be written, 130 stopped by Ctrl-C \
 before any failure.

@@ -12,7 +12,6 @@ use crate::explore::report;
 use crate::explore::search::{Mismatch, Summary, twice};
 use crate::explore::trial::{self, Question};
 use crate::explore::worst::WorstFigures;
-use crate::scenario::file::Scenario;
 use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::first_era;
@@ -30,7 +29,7 @@ const TRIALS: u64 = 1000;
 const FILES_OF_A_KIND: u64 = 10;
 
 /// Builds the parameters of a series of random test runs from the arguments of `trial explore`.
-fn question(arguments: &Explore, out: &Out) -> Result<Question, Problem> {
+fn question(arguments: &Explore) -> Result<Question, Problem> {
     let Explore { profile, property, .. } = arguments;
     // Read the `--cluster` scenario file only once: it may be a pipe, which cannot be read a second time.
     let read = |file: &String| parse(Source::read(Path::new(file))?);
@@ -41,34 +40,18 @@ fn question(arguments: &Explore, out: &Out) -> Result<Question, Problem> {
         (None, None) => "3.9".to_owned(),
     };
     let question = Question::read(&era, &arguments.overrides.rule, profile, property)?;
-    let ignored = own.as_ref().and_then(|parsed| ignored_applications(&parsed.scenario));
+
     let own = own.zip(arguments.cluster.as_ref());
     let cluster = own
         .map(|(parsed, file)| Own::of_for(parsed, file, &question.era, question.any_profile()))
         .transpose()?;
-    let question = question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })?;
-    out.warnings(ignored.as_slice());
-    Ok(question)
-}
-
-/// Returns a warning if a `--cluster` file has steps that start applications, because trials do not run those steps.
-fn ignored_applications(scenario: &Scenario) -> Option<String> {
-    let has = |verb: &&str| scenario.steps.iter().any(|step| step.bare().verb() == *verb);
-    let verbs = ["transform", "subscribe", "consume", "workload"].into_iter().filter(has);
-    let verbs: Vec<String> = verbs.map(|verb| format!("`{verb}`")).collect();
-    (!verbs.is_empty()).then(|| {
-        format!(
-            "warning: the trials DO NOT RUN the file's {} steps. They use its cluster and clients, with a generated \
-             workload",
-            verbs.join(" and ")
-        )
-    })
+    question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })
 }
 
 /// Runs `trial explore`.
 pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let Explore { seed, during, part, ref found, .. } = *arguments;
-    let question = question(arguments, out)?;
+    let question = question(arguments)?;
     for note in question.notes() {
         out.error(&format!("note: {note}\n"));
     }

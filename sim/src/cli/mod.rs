@@ -20,7 +20,6 @@ mod eras;
 mod explore;
 mod follow;
 mod help;
-mod incident;
 mod interrupt;
 mod museum;
 mod new;
@@ -28,7 +27,9 @@ mod one_run;
 mod options;
 mod out;
 mod perf;
+mod properties;
 mod replay;
+mod report;
 mod reproduce;
 mod run;
 mod seeds;
@@ -106,6 +107,7 @@ pub fn main() -> ExitCode {
         Command::Why(why) => why::why(why, &mut out),
         Command::Disk(disk) => disk::disk(disk, &mut out),
         Command::Follow(follow) => follow::follow(follow, &mut out),
+        Command::Report(arguments) => report::report(arguments, &mut out),
         Command::Perf(perf) => perf::perf(perf, &mut out),
         Command::Schema => {
             out.text(&crate::scenario::file::schema());

@@ -192,7 +192,7 @@ pub fn time(text: &str) -> Result<Duration, String> {
     Span::parse(text).map(|span| Duration::from_micros(span.0.0))
 }
 
-/// Parses the number of a cluster in a session file.
+/// Parses the position, from 1, of a cluster in a recording of `trial serve`. Each reset starts a new cluster.
 pub fn cluster(text: &str) -> Result<u64, String> {
     whole(text, 1..=u32::MAX.into())
 }

@@ -19,8 +19,7 @@ use kafka::time::Micros;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::collections::BTreeSet;
-use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 
 const KAFKA: &str = "Options of Kafka's tools";
@@ -29,8 +28,6 @@ const MACHINES: &str = "Machines";
 
 /// The largest number of values in a sweep.
 const MAX_SWEEP: usize = 50;
-/// The largest size of a properties file, in bytes.
-const MAX_PROPERTIES_FILE: u64 = 1_000_000;
 
 /// Run a performance test.
 #[derive(Args, Debug)]
@@ -315,25 +312,6 @@ fn speed(text: &str) -> Result<CpuSpeed, String> {
     thousandths.map(CpuSpeed).ok_or("expected a factor from 0.01 to 100, such as 1.5".to_owned())
 }
 
-/// Reads a Java properties file in which each line has one setting.
-fn read_properties(path: &Path) -> Result<Vec<Given>, Problem> {
-    let (name, mut text) = (path.display(), String::new());
-    let read = std::fs::File::open(path)
-        .and_then(|file| file.take(MAX_PROPERTIES_FILE + 1).read_to_string(&mut text));
-    if read.map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))? as u64
-        > MAX_PROPERTIES_FILE
-    {
-        return Err(Problem::new(format!("{name} is larger than 1 MB")).help("expected a properties file"));
-    }
-    let lines = (1..).zip(text.lines().map(str::trim));
-    let parse = |(number, line): (u32, &str)| {
-        setting(line).map_err(|_| {
-            Problem::new(format!("{name}:{number}: this line is not a setting")).help("expected NAME=VALUE")
-        })
-    };
-    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with(['#', '!'])).map(parse).collect()
-}
-
 /// Sets an option or a Kafka setting to one value of a sweep. A name that several kinds of settings share, such as
 /// `compression.type`, means the setting of the client.
 fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
@@ -400,7 +378,7 @@ impl Perf {
         let settings = |file: &Option<PathBuf>, own: &[Given], is_tested: bool| {
             let mut all = Vec::new();
             for file in file.iter().chain(self.command_config.iter().filter(|_| is_tested)) {
-                all.extend(read_properties(file)?);
+                all.extend(super::properties::read_settings(file)?);
             }
             all.extend(own.iter().chain(self.command_property.iter().filter(|_| is_tested)).cloned());
             Ok::<_, Problem>(all)

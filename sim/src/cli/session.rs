@@ -320,11 +320,11 @@ fn size(journal: &Journal, result: &RunResult) -> String {
     let parts = journal.parts();
     let clients = parts.iter().filter(|part| matches!(part, Part::Client(_))).count();
     format!(
-        "{}, {}, {} and {} ms",
-        counted(clients as u64, "client", "clients"),
-        counted((parts.len() - clients) as u64, "list of steps", "lists of steps"),
-        counted(journal.inputs.len() as u64, "input", "inputs"),
-        result.virtual_millis()
+        "{clients}, {step_lists}, {inputs} and {duration} ms",
+        clients = counted(clients as u64, "client", "clients"),
+        step_lists = counted((parts.len() - clients) as u64, "list of steps", "lists of steps"),
+        inputs = counted(journal.inputs.len() as u64, "input", "inputs"),
+        duration = result.virtual_millis()
     )
 }
 

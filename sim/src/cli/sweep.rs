@@ -18,7 +18,7 @@ use crate::scenario::sweep::{
 use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::trace::layout::{PAGE, wrapped};
 use crate::view::bars;
-use std::ops::Range;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 /// Runs `trial sweep`.
@@ -42,27 +42,11 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let seed = seed_of(first, arguments.which.seed);
     if let Some(seeds) = &arguments.seeds {
-        return from_seeds(arguments, &all, &points, seeds.clone(), out);
+        return from_seeds(arguments, &all, &points, seeds.start..=seeds.end - 1, out);
     }
     if arguments.format == Format::Csv {
         place(arguments)?;
-        let spread = |(ready, point): (&ValidScenario, &Vec<given::Given>)| {
-            Spread::new(
-                point.clone(),
-                vec![Sample::new(seed, run_measured(ready, first_era(ready), seed, false))],
-            )
-        };
-        let mut spreads = Vec::new();
-        jobs::in_order(
-            all.len(),
-            |index| spread((&all[index], &points[index])),
-            |spread| {
-                spreads.push(spread);
-                true
-            },
-        );
-        out.text(&tables::csv(&each_run(&spreads)));
-        return Ok(Outcome::AsExpected);
+        return from_seeds(arguments, &all, &points, seed..=seed, out);
     }
     if arguments.format == Format::Text {
         heading(first, &identity(first, first_era(first), seed), out);
@@ -127,7 +111,7 @@ fn from_seeds(
     arguments: &Sweep,
     all: &[ValidScenario],
     points: &[Vec<given::Given>],
-    seeds: Range<u64>,
+    seeds: RangeInclusive<u64>,
     out: &mut Out,
 ) -> Result<Outcome, Problem> {
     if arguments.format == Format::Html {
@@ -137,7 +121,8 @@ fn from_seeds(
         )
         .help("remove `--seeds`, or choose one seed with `--seed`"));
     }
-    let many = (seeds.end - seeds.start) as usize;
+    let many = (seeds.end() - seeds.start()) as usize + 1;
+    let range = format!("{}..{}", seeds.start(), u128::from(*seeds.end()) + 1);
     let runs = many.saturating_mul(all.len());
     if runs as u64 > MOST_SEEDS {
         return Err(Problem::new(format!(
@@ -148,10 +133,10 @@ fn from_seeds(
     if arguments.format == Format::Text {
         let source = &first.parsed.source;
         let (version, file_hash) = (env!("CARGO_PKG_VERSION"), source.hash());
-        let seed_range = format!("seeds {}..{}", seeds.start, seeds.end);
+
         let scenario_name = &source.name;
         let header = format!(
-            "trial {version}  {scenario_name} {file_hash:016x}  era {kafka_release}  {seed_range}",
+            "trial {version}  {scenario_name} {file_hash:016x}  era {kafka_release}  seeds {range}",
             kafka_release = era
         );
         heading(first, &header, out);
@@ -161,7 +146,7 @@ fn from_seeds(
     jobs::in_order(
         runs,
         |index| {
-            let (ready, seed) = (&all[index / many], seeds.start + (index % many) as u64);
+            let (ready, seed) = (&all[index / many], seeds.start() + (index % many) as u64);
             Sample::new(seed, run_measured(ready, first_era(ready), seed, false))
         },
         |sample| {
@@ -172,7 +157,7 @@ fn from_seeds(
                     let mut object = spread.json();
                     object["scenario"] = first.parsed.source.name.as_str().into();
                     object["era"] = era.to_string().into();
-                    object["seeds"] = format!("{}..{}", seeds.start, seeds.end).into();
+                    object["seeds"] = range.as_str().into();
                     out.line(&object.to_string());
                 }
                 spreads.push(spread);
@@ -184,18 +169,13 @@ fn from_seeds(
         out.text(&tables::csv(&each_run(&spreads)));
     }
     if arguments.format == Format::Markdown {
-        let note = format!(
-            "Each value ran with seeds {}..{}. The seed of the worst result follows in brackets.",
-            seeds.start, seeds.end
-        );
+        let note =
+            format!("Each value ran with seeds {range}. The seed of the worst result follows in brackets.");
         markdown(first, &note, &sheet_of_seeds(&spreads), out);
     }
     if arguments.format == Format::Text {
         out.text(&text_of_seeds(&spreads));
-        let mut note = format!(
-            "The scenario was run with seeds {}..{} for each value of the setting.",
-            seeds.start, seeds.end
-        );
+        let mut note = format!("The scenario was run with seeds {range} for each value of the setting.");
         if let Some((given, seed)) = example(&spreads) {
             let set = given.iter().map(|(name, value)| format!(" --set {name}={value}"));
             let file = &first.parsed.source.name;

@@ -1,6 +1,6 @@
 //! Writes tables as Markdown and as CSV, so that the text in their cells stays text.
 
-use crate::trace::layout::harmless;
+use crate::trace::layout::{harmless, markdown_table};
 
 /// Escapes the characters that Markdown or embedded HTML would interpret.
 pub fn markdown_text(text: &str) -> String {
@@ -14,17 +14,17 @@ pub fn markdown_text(text: &str) -> String {
     escaped
 }
 
-/// Formats a Markdown table. The first row has the column headings.
+/// Formats a command as a Markdown code span that is safe in a table cell.
+pub fn markdown_code(text: &str) -> String {
+    let longest_run = text.split(|character| character != '`').map(str::len).max().unwrap_or(0);
+    let (fence, space) = ("`".repeat(longest_run + 1), if longest_run > 0 { " " } else { "" });
+    format!("{fence}{space}{}{space}{fence}", harmless(text).replace('|', "\\|"))
+}
+
+/// Formats a Markdown table from cells of plain text. The first row has the column headings.
 pub fn markdown(rows: &[Vec<String>]) -> String {
-    let line = |row: &Vec<String>| {
-        let cells: Vec<String> = row.iter().map(|cell| markdown_text(cell)).collect();
-        format!("| {} |\n", cells.join(" | "))
-    };
-    let mut lines: Vec<String> = rows.iter().map(line).collect();
-    if let Some(head) = rows.first() {
-        lines.insert(1, format!("|{}\n", "---|".repeat(head.len())));
-    }
-    lines.concat()
+    let escaped = |row: &Vec<String>| row.iter().map(|cell| markdown_text(cell)).collect();
+    markdown_table(&rows.iter().map(escaped).collect::<Vec<_>>())
 }
 
 /// Formats rows as CSV. A cell that a spreadsheet would run as a formula gets a leading apostrophe.
@@ -53,7 +53,10 @@ mod tests {
     #[test]
     fn markup_in_a_markdown_cell_stays_text() {
         let table = markdown(&rows(&["a|b\nc", "<img src=x> [x](y) *z*", "\u{1b}"]));
-        assert_eq!(table, "| a\\|b c | \\<img src=x\\> \\[x\\](y) \\*z\\* | \\\\u001b |\n|---|---|---|\n");
+        assert_eq!(
+            table,
+            "| a\\|b c | \\<img src=x\\> \\[x\\](y) \\*z\\* | \\\\u001b |\n| --- | --- | --- |\n"
+        );
     }
 
     #[test]

@@ -136,7 +136,14 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     let came = |result: &RunResult| (report::judged(result), result.figures.in_words());
     let runs = both.iter().map(|result| (result, control_plane(result)));
     for (result, control_plane) in runs.chain(with_kraft.iter().map(|result| (result, "KRaft"))) {
-        say(2, &format!("{} with {control_plane}  {}", result.era, report::judged(result)));
+        say(
+            2,
+            &format!(
+                "{release} with {control_plane}  {verdict}",
+                release = result.era,
+                verdict = report::judged(result)
+            ),
+        );
         report::of_clients(result).iter().for_each(|line| say(4, line));
     }
     if migrates {

@@ -1,7 +1,7 @@
 //! The base cluster of a generated scenario: either a random cluster or one from the user's file, plus user settings
 //! that apply to every generated scenario.
 //!
-//! 1. From a scenario file, only the cluster is used: brokers, topics, settings, clients, network and disks.
+//! 1. From a scenario file, the cluster is used, and the steps that start its applications (module `own_applications`).
 //! 2. If the cluster lacks a producer or a consumer for the random workload, one is generated. Topics that give only a
 //!    replication factor get a random replica assignment, using Kafka's placement algorithm.
 //! 3. User settings override both the file and the generated values, as in `trial run --set`
@@ -19,6 +19,7 @@ use crate::scenario::given::{self, Given};
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::parse::{Parsed, parse};
 use crate::scenario::problem::Problem;
+use crate::scenario::run::own_applications::OwnApplications;
 use crate::scenario::source::Source;
 use crate::scenario::step::Step;
 use crate::scenario::validate::{ValidScenario, validate};
@@ -136,6 +137,7 @@ impl Own {
                 }
             }));
         }
+        own.store(&OwnApplications::of(&ready));
         Ok(own)
     }
 
@@ -149,7 +151,7 @@ impl Own {
         era: &Era,
         profile: AnyProfile,
     ) -> Cluster {
-        let mut own = self.cluster.clone();
+        let mut own = self.plain_cluster();
         if profile == AnyProfile::Log {
             log::complete_own_cluster(&mut own, &drawn.settings);
         }
@@ -187,8 +189,8 @@ impl Own {
     /// Keeps the clients that the user's cluster file defines. If the file lacks a type of client, adds the randomly
     /// generated clients of that type.
     fn clients(&self, drawn: Cluster, own: &mut Cluster, shape: &mut Shape) {
-        let kind = |name: &str| ClientKind::of(name);
-        let has_producers = own.clients.names().any(|name| kind(name) == Some(ClientKind::Producer));
+        let is = |kind, (name, spec): &(String, ClientSpec)| ClientKind::of_client(name, spec) == Some(kind);
+        let has_producers = own.clients.0.iter().any(|client| is(ClientKind::Producer, client));
         let has_transactions = |spec: &ClientSpec| spec.settings.get("transactional.id").is_some();
         let has_transactional = own.clients.0.iter().any(|(_, spec)| has_transactions(spec));
         let busy: Vec<Partition> = shape.partitions.iter().map(|(of, _)| Partition(*of)).collect();
@@ -197,7 +199,7 @@ impl Own {
         topics.dedup();
         let all = own.consumers.clone();
         let wanted = |spec: &ClientSpec| spec.over(&all).subscribe;
-        let members = own.clients.0.iter().filter(|(name, _)| kind(name) == Some(ClientKind::Consumer));
+        let members = own.clients.0.iter().filter(|client| is(ClientKind::Consumer, client));
         let members = members.filter_map(|(name, spec)| Some((name.clone(), wanted(spec)?)));
         let members: Vec<_> = members.collect();
         let has_members = !members.is_empty();
@@ -205,7 +207,7 @@ impl Own {
         shape.second_consumer &= own.clients.get(CONSUMER).is_none();
         for (name, mut spec) in drawn.clients.0 {
             let is_member = drawn_members.iter().any(|(member, _)| *member == name);
-            let is_missing = match kind(&name) {
+            let is_missing = match ClientKind::of(&name) {
                 Some(ClientKind::Producer) if has_transactions(&spec) => !has_transactional,
                 Some(ClientKind::Producer) => !has_producers,
                 _ if is_member => !has_members,
@@ -302,7 +304,7 @@ impl BaseCluster {
         let seeds = 1..=SAMPLED_PLANS;
         let shapes: Vec<Shape> =
             seeds.map(|seed| self.build_cluster(&Draws::new(seed), era, profile).1).collect();
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.cluster.as_ref().and_then(|own| own.applications()?.warning()));
         if profile.base().has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
             notes.push(
                 "with min.insync.replicas=1 Kafka guarantees nothing after a power loss, so few of \
@@ -418,7 +420,7 @@ impl BaseCluster {
         let mut longest = 0;
         for (name, spec) in &built.clients.0 {
             for (kind, waits) in WAITS {
-                let is_it = match ClientKind::of(name) {
+                let is_it = match ClientKind::of_client(name, spec) {
                     Some(ClientKind::Producer) => kind == ConfigKind::Producer,
                     _ => kind == ConfigKind::Consumer,
                 };
@@ -495,8 +497,11 @@ fn update_shape(built: &Cluster, era: &Era, profile: AnyProfile, shape: &mut Sha
         built.settings.get("request.timeout.ms").and_then(|Setting(value)| value.parse().ok()).map(millis);
     let busy = built.topics.0.iter().filter(|(name, spec)| accepts_random_records(name, spec, profile));
     shape.min_isr = busy.map(|(_, spec)| minimum(built, spec, era)).min().unwrap_or(1).max(1);
-    let producers =
-        built.clients.0.iter().filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Producer));
+    let producers = built
+        .clients
+        .0
+        .iter()
+        .filter(|(name, spec)| ClientKind::of_client(name, spec) == Some(ClientKind::Producer));
     let waits = |spec: &ClientSpec| {
         let acks = value(&spec.settings, ConfigKind::Producer, era, "acks");
         acks.is_some_and(|acks| matches!(acks.as_str(), "all" | "-1"))

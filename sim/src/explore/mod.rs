@@ -28,6 +28,7 @@ pub mod line;
 mod load;
 mod log;
 mod metadata;
+mod own_applications;
 pub mod parts;
 pub mod plan;
 pub mod profile;

@@ -22,9 +22,10 @@ use super::faults::{About, Faults, PATIENCE};
 use super::ground::BaseCluster;
 use super::profile::{AnyProfile, FaultKind, Profile};
 use super::workload::{Planned, workload};
-use super::{controllers, faults, load, log, metadata, quorum, settle, transactions};
+use super::{controllers, faults, load, log, metadata, own_applications, quorum, settle, transactions};
 use crate::scenario::eras::Override;
 use crate::scenario::file::{Phases, Scenario, Ties, Verdict};
+use crate::scenario::run::own_applications::OwnApplications;
 use crate::scenario::step::Step;
 use crate::scenario::words::{Span, Table};
 use crate::scenario::write::without_format;
@@ -74,11 +75,14 @@ pub(super) enum Generation {
     Extras,
     /// The version of the scenario generator that added retention and compaction to the profile `everything`.
     Retention,
+    /// Also runs the applications and the traffic of the user's file.
+    OwnApplications,
 }
 
 impl Generation {
     /// All versions of the scenario generator, newest first.
-    pub(super) const ALL: [Generation; 7] = [
+    pub(super) const ALL: [Generation; 8] = [
+        Generation::OwnApplications,
         Generation::Retention,
         Generation::Extras,
         Generation::Transforms,
@@ -113,7 +117,11 @@ pub(super) fn draw_as(
     let draws = Draws::new(seed);
     let (profile, is_log) = (any_profile.base(), any_profile == AnyProfile::Log);
     let is_load = any_profile == AnyProfile::Load;
+    let (own_ground, own) =
+        ground.with_applications().filter(|_| generation >= Generation::OwnApplications).unzip();
+    let ground = own_ground.as_ref().unwrap_or(ground);
     let (mut cluster, mut shape) = ground.build_cluster(&draws, era, any_profile);
+    own.iter().for_each(|own| own_applications::adapt_shape(own, &mut shape));
     // Some scenarios get an additional transactional producer. Do not add it if the user supplied the cluster or any
     // settings.
     let is_mixed = generation >= Generation::Transactions
@@ -144,7 +152,9 @@ pub(super) fn draw_as(
     let mut budget = Budget::new(&shape, beyond);
     let mut had = BTreeSet::new();
     let mut planned = transactions::workload(&draws, &shape, window);
-    if is_mixed || is_log || is_load || shape.transactional.is_empty() {
+    planned.extend(own.iter().flat_map(|own| own_applications::faults(own, &draws, window)));
+    let has_own_traffic = own.as_ref().is_some_and(OwnApplications::has_traffic);
+    if (is_mixed || is_log || is_load || shape.transactional.is_empty()) && !has_own_traffic {
         planned.extend(workload(&draws, &shape, window, &moments));
     }
     if profile == Profile::Transactions && generation >= Generation::Transforms && ground.is_drawn() {
@@ -201,7 +211,7 @@ pub(super) fn draw_as(
     if has_quorum {
         quorum::adapt_steps(&mut steps, era);
     }
-    let settles_at = steps.len();
+    let mut settles_at = steps.len();
     let mut last = settle::settle(&draws, &shape, &steps);
     let mut in_force = settle::liveness(&shape);
     // Optional features of the scenario, such as those in the module `extras`, can have cleanup steps. Insert those
@@ -216,6 +226,7 @@ pub(super) fn draw_as(
     }
     steps.extend(last);
     steps.extend(ground.rest(&cluster, era));
+    settles_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
     let scenario = Scenario {
         schema: None,
         // Do not reword this title, because it is included in the scenario's hash. `trial replay` commands that were

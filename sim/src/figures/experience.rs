@@ -93,8 +93,8 @@ impl Experience {
         let others = readers.len().saturating_sub(MOST_READERS);
         let others = (others > 0).then(|| {
             format!(
-                "{}, with a lower or equal maximum latency; `--format json` lists all",
-                counted(others as u64, "more reader", "more readers")
+                "{other_readers} waited no longer than those above; `--format json` lists all readers",
+                other_readers = counted(others as u64, "more reader", "more readers")
             )
         });
         producers
@@ -136,7 +136,11 @@ fn stall_in_words(reader: &str, Stall { partitions, lasted, records, reason }: &
     let partitions = match &partitions[..] {
         [one] => one.to_string(),
         [one, other] => format!("{one} and {other}"),
-        many => format!("{} and {} more partitions", many[0], many.len() - 1),
+        many => format!(
+            "{first_partition} and {other_count} more partitions",
+            first_partition = many[0],
+            other_count = many.len() - 1
+        ),
     };
     let seconds = lasted.millis() / 1000;
     match records {
@@ -158,7 +162,7 @@ fn reader_in_words(reader: &ReaderFigures) -> Vec<String> {
     );
     if reader.is_group {
         let commits = counted(reader.failed_commits, "failed commit", "failed commits");
-        counts += &format!("; {commits}; {}", rebalances_in_words(reader.rebalances));
+        counts += &format!("; {commits}; {rebalances}", rebalances = rebalances_in_words(reader.rebalances));
     }
     if reader.has_never_formed {
         counts += "; the group NEVER FORMED";
@@ -179,7 +183,11 @@ fn rebalances_in_words(RebalanceFigures { count, longest, total }: RebalanceFigu
     match count {
         0 => "no rebalance".to_owned(),
         1 => format!("1 rebalance of {}", duration(longest)),
-        _ => format!("{count} rebalances, longest {}, total {}", duration(longest), duration(total)),
+        _ => format!(
+            "{count} rebalances, longest {longest_time}, total {total_time}",
+            longest_time = duration(longest),
+            total_time = duration(total)
+        ),
     }
 }
 
@@ -187,7 +195,12 @@ fn latency_in_words(latency: &Histogram) -> Option<String> {
     let (median, p99, max) = (latency.quantile(500)?, latency.quantile(990)?, latency.max()?);
     Some(match latency.count {
         1 => duration(max),
-        _ => format!("median {}, p99 {}, max {}", duration(median), duration(p99), duration(max)),
+        _ => format!(
+            "median {median_latency}, p99 {p99_latency}, max {max_latency}",
+            median_latency = duration(median),
+            p99_latency = duration(p99),
+            max_latency = duration(max)
+        ),
     })
 }
 

@@ -6,7 +6,7 @@ use super::flaws::{FLAWS, Flaw};
 use super::planted::mutations;
 use super::wing::Wing;
 use super::work::{BASES, round};
-use crate::trace::layout::{PAGE, table, wrapped};
+use crate::trace::layout::{PAGE, markdown_table, table, wrapped};
 use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -302,8 +302,9 @@ impl Museum<'_> {
 
     /// Formats the bug catalogue's tables of Kafka bugs and test results as Markdown.
     pub fn markdown(&self) -> String {
-        let mut text =
-            markdown(&self.flaws(|flaw| format!("[{}](scenarios/{}.json)", flaw.sentence(), flaw.scenario)));
+        let mut text = markdown_table(
+            &self.flaws(|flaw| format!("[{}](scenarios/{}.json)", flaw.sentence(), flaw.scenario)),
+        );
         text += &format!("\n{LEGEND}\n");
         let unfound = self.unfound();
         if !unfound.is_empty() {
@@ -311,7 +312,7 @@ impl Museum<'_> {
             text += &format!("\nNot found:\n\n{}\n", lines.join("\n"));
         }
         if !mutations().is_empty() {
-            text += &format!("\n{}", markdown(&self.planted()));
+            text += &format!("\n{}", markdown_table(&self.planted()));
         }
         let stale = self.stale().map_or(String::new(), |line| format!("\n{line}\n"));
         text + &format!("\n{}.\n{stale}", self.totals().join(".\n"))
@@ -347,17 +348,6 @@ impl Museum<'_> {
 /// the fix) becomes `truncation`. A name without `=` is returned unchanged.
 fn rule_of(cause: &str) -> &str {
     cause.split('=').next().unwrap_or(cause)
-}
-
-fn markdown(rows: &[Vec<String>]) -> String {
-    let line = |row: &Vec<String>| {
-        let table_cells = row.join(" | ");
-        format!("| {table_cells} |\n")
-    };
-    let mut text = line(&rows[0]);
-    text += &format!("|{}\n", " --- |".repeat(rows[0].len()));
-    rows[1..].iter().for_each(|row| text += &line(row));
-    text
 }
 
 #[cfg(test)]

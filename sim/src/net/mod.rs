@@ -26,6 +26,7 @@
 
 pub mod connection;
 pub mod ends;
+pub(crate) mod idle;
 pub mod link;
 pub mod rules;
 
@@ -113,6 +114,7 @@ pub struct Network {
     pub links: Links,
     /// The injected faults that hold, delay or drop matching messages.
     pub rules: MessageRules,
+    pub(crate) idle: idle::IdleTimeouts,
     /// All connections, including half-open ones.
     pub(crate) connections: Connections,
     /// For each node, the outgoing connections that are open or being opened. An entry holds the destination node, the
@@ -126,6 +128,7 @@ impl Network {
         Network {
             links: Links::new(nodes, spec),
             rules: MessageRules::default(),
+            idle: idle::IdleTimeouts::default(),
             connections: Connections::default(),
             channels: vec![Vec::new(); nodes],
         }
@@ -158,6 +161,17 @@ impl Network {
         }
         let Some(connection) = self.connections.get(id) else { return };
         let (from, to) = connection.ends(direction);
+        if !self.idle.timeouts.is_empty()
+            && let Some(resets) = self.idle.has_dropped(connection, at)
+        {
+            self.links.sends(from, to);
+            match packet {
+                // A link that sends resets also lets the other end learn of the close.
+                Packet::Close if resets => {}
+                _ if resets => return self.lose(scheduler, id, at),
+                _ => return,
+            }
+        }
         let lane = connection.lane(direction);
         if lane.finished {
             return;

@@ -20,6 +20,8 @@ mod tell;
 mod text;
 mod verbs;
 
+#[cfg(feature = "cli")]
+pub(crate) use check::deployments::client_settings;
 pub use check::{eras, given, names, order, settings, validate};
 pub use grammar::{cluster, file, groups, own_assignor, step, words};
 pub(crate) use run::look;

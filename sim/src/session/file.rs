@@ -31,7 +31,7 @@ const LATEST: Time = Time(100 * 365 * 86_400 * 1_000_000);
 /// The start dates that a setup can have, in milliseconds since 1970.
 const START_DATES: std::ops::Range<i64> = 0..1 << 48;
 
-/// The hashes of a session up to some time. A correct replay computes the same hashes at that time.
+/// The hashes of all events and responses of a `trial serve` run up to some time. A correct replay computes the same.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Hashes {
     /// The hash of the cluster's events.
@@ -207,7 +207,9 @@ impl Entry {
     }
 
     fn of_body(kind: u8, mut body: Bytes) -> Result<Entry, String> {
-        let number = |body: &mut Bytes| body.try_get_u64().map_err(|_| "is too short".to_owned());
+        let number = |body: &mut Bytes| {
+            body.try_get_u64().map_err(|_| "has fewer bytes than its fields need".to_owned())
+        };
         let text = |body: Bytes| String::from_utf8(body.to_vec()).map_err(|_| "is not UTF-8".to_owned());
         let hashes =
             |body: &mut Bytes| Ok::<_, String>(Hashes { events: number(body)?, responses: number(body)? });
@@ -273,7 +275,9 @@ impl SessionFile {
             match Entry::decode(&mut bytes).map_err(damaged)? {
                 Some((at, entry)) => file.add(at, entry).map_err(|what| damaged(what.to_owned()))?,
                 None if file.clusters.is_empty() => {
-                    return Err(Problem::new(format!("{name} ends before its first cluster starts")));
+                    return Err(Problem::new(format!(
+                        "the recording {name} is incomplete: it has no cluster configuration"
+                    )));
                 }
                 None => return Ok(file),
             }

@@ -45,7 +45,7 @@ impl ResponseHash {
 /// A session file that is being written.
 pub(crate) struct Writer {
     path: PathBuf,
-    /// `None` after recording has stopped.
+    /// The file to which `trial serve --record` writes. `None` after the recording has stopped.
     file: Option<File>,
     size: u64,
     /// The largest size of the file, in bytes.
@@ -192,8 +192,8 @@ impl Outside for Recorder<'_> {
         if self.writer.is_recording() {
             self.responses.add(&output);
         }
-        // The replay of a truncated file stops at the last entry. Write a checkpoint right after a list of steps, so
-        // that such a replay still completes the list.
+        // If `trial serve` is killed, its recording replays only up to the time of the last entry. Write an entry with
+        // the current hashes as soon as the steps of a control request are done, so that the replay completes them.
         let is_list_done = matches!(output, Output::StepsDone { .. });
         self.interval = self.interval.min(if is_list_done { Micros::ZERO } else { BUSY_INTERVAL });
         self.outside.output(output);

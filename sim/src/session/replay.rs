@@ -39,8 +39,12 @@ impl fmt::Display for Difference {
         )?;
         match to_input - from_input {
             0 => write!(f, ", when no request or step arrived"),
-            1 => write!(f, ", around input {to_input}"),
-            _ => write!(f, ", during inputs {} to {to_input}", from_input + 1),
+            1 => write!(f, ", at recorded request or step {to_input}"),
+            _ => write!(
+                f,
+                ", among the recorded requests and steps {first} to {to_input}",
+                first = from_input + 1
+            ),
         }
     }
 }

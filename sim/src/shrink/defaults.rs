@@ -10,6 +10,7 @@ use super::Executor;
 use super::tell::outcomes;
 use crate::scenario::eras::can_run;
 use crate::scenario::file::Scenario;
+use crate::scenario::names::ClientKind;
 use crate::scenario::words::{Setting, Table};
 use kafka::config::{ConfigKind, DefaultValue, default_of, has_an_effect, names};
 use kafka::era::{Era, Release};
@@ -49,7 +50,10 @@ pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C
 /// releases.
 fn changing(scenario: &Scenario, failing: Release) -> Vec<Default> {
     let clients = scenario.cluster.clients.0.iter().enumerate().map(|(index, (name, client))| {
-        let kind = if name.starts_with("consumer-") { ConfigKind::Consumer } else { ConfigKind::Producer };
+        let kind = match ClientKind::of_client(name, client) {
+            Some(ClientKind::Consumer) => ConfigKind::Consumer,
+            _ => ConfigKind::Producer,
+        };
         (Some(index), kind, &client.settings)
     });
     let places = std::iter::once((None, ConfigKind::Broker, &scenario.cluster.settings)).chain(clients);

@@ -7,6 +7,7 @@ use super::{Zoom, group_lines, quorum_lines, transaction_lines};
 use crate::record_name::RecordName;
 use crate::world::nodes::Process;
 use kafka::command::Delivery;
+use kafka::consumer::application::AfterException;
 use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
@@ -132,6 +133,15 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         ClientNote::TopicForgotten { topic } => {
             plain(Zoom::Story, format!("expires the metadata of idle topic {topic}"))
+        }
+        ClientNote::RecordThrew { partition, offset, then } => {
+            let then = match then {
+                AfterException::PollAgain => "polls again without processing the remaining records",
+                AfterException::SkipRecord => "skips the record",
+                AfterException::Retry => "seeks back to the record",
+                _ => "closes the consumer",
+            };
+            plain(Zoom::Story, format!("THROWS on offset {offset} of {partition}, and {then}"))
         }
         ClientNote::IdleConnectionClosed { node } => {
             let node = scene.nodes.name(*node);

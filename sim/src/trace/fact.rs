@@ -151,7 +151,7 @@ fn life(life: LifeEvent, exit: Option<ExitReason>, scene: &Scene<'_>) -> Option<
         }
         (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: fatal error in its metadata log",
         (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
-            "EXITS: it could not register with a controller within a minute"
+            "EXITS: it could not register with a controller within initial.broker.registration.timeout.ms"
         }
         (LifeEvent::LostPower, _) => "LOSES POWER",
         (LifeEvent::DiskDamaged, _) => "its disk is DAMAGED",

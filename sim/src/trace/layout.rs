@@ -178,6 +178,15 @@ pub(crate) fn milliseconds(span: Micros, decimals: u32) -> String {
     }
 }
 
+/// Formats a Markdown table from cells that are already Markdown. The first row has the column headings.
+pub(crate) fn markdown_table(rows: &[Vec<String>]) -> String {
+    let mut lines: Vec<String> = rows.iter().map(|row| format!("| {} |\n", row.join(" | "))).collect();
+    if let Some(head) = rows.first() {
+        lines.insert(1, format!("|{}\n", " --- |".repeat(head.len())));
+    }
+    lines.concat()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

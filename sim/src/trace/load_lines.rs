@@ -62,7 +62,11 @@ pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
                 .zip(parts)
                 .map(|(name, part)| format!("{name} {}", milliseconds(*part, 2)))
                 .collect();
-            format!("TotalTimeMs {}: {}", milliseconds(*total, 2), parts.join(", "))
+            format!(
+                "TotalTimeMs {total}: {stage_times}",
+                total = milliseconds(*total, 2),
+                stage_times = parts.join(", ")
+            )
         }
         _ => return None,
     };

@@ -160,6 +160,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         }
         Request::AddRaftVoter(request) => format!("controller {}", request.voter.id),
         Request::RemoveRaftVoter(request) => format!("controller {}", request.voter),
+        Request::UnregisterBroker(request) => format!("broker {}", request.broker),
         Request::UpdateFeatures(request) => format!("{} {}", request.feature, request.level),
         Request::ElectLeaders(request) => joined(request.partitions.iter().map(ToString::to_string)),
         Request::AlterPartitionReassignments(request) => {
@@ -357,6 +358,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         Response::IncrementalAlterConfigs(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::AddRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::RemoveRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),
+        Response::UnregisterBroker(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::UpdateFeatures(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::ElectLeaders(answer) => quorum_lines::outcome(&answer.outcome, era),
         Response::AlterPartitionReassignments(answer) => quorum_lines::outcome(&answer.outcome, era),

@@ -161,6 +161,13 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             let broker = scene.broker(*broker);
             controller_line(format!("registers {broker}, broker epoch {epoch}"))
         }
+        QuorumNote::MetadataVersionUnsupported { level } => {
+            controller_line(format!("reads metadata.version {level}, which its release does NOT SUPPORT"))
+        }
+        QuorumNote::ClusterIdRefused { broker } => {
+            let text = format!("refuses the fetches of {}: INCONSISTENT_CLUSTER_ID", scene.broker(*broker));
+            Wording { once: true, ..controller_line(text) }
+        }
         QuorumNote::RegistrationRefused { broker, fenced, .. } => {
             let broker = scene.broker(*broker);
             let text = if *fenced {

@@ -80,11 +80,19 @@ pub(super) fn text(note: &BrokerNote) -> Option<String> {
     Some(match note {
         BrokerNote::TimerTaskAdded { partitions, timeout, buckets, .. } => {
             let place = buckets.first().map_or("its timeout has already passed".to_owned(), bucket_text);
-            format!("PARKS {} for {} ms: {place}", request(partitions), milliseconds(*timeout, 0))
+            format!(
+                "PARKS {request} for {timeout} ms: {place}",
+                request = request(partitions),
+                timeout = milliseconds(*timeout, 0)
+            )
         }
         BrokerNote::TimerTaskMoved { partitions, remaining, bucket } => {
             let remaining = milliseconds(*remaining, 0);
-            format!("MOVES {}, {remaining} ms left: {}", request(partitions), bucket_text(bucket))
+            format!(
+                "MOVES {request}, {remaining} ms left: {new_bucket}",
+                request = request(partitions),
+                new_bucket = bucket_text(bucket)
+            )
         }
         BrokerNote::TimerTaskCancelled { partitions, .. } => {
             format!("completes {}, and CANCELS its timer task", request(partitions))

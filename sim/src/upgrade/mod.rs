@@ -8,6 +8,7 @@
 //! 3. `worse` finds the built-in scenarios that end worse after the upgrade, whatever the cause.
 //! 4. `report` formats the result as text or JSON.
 
+mod features;
 mod report;
 mod stories;
 mod worse;
@@ -16,6 +17,9 @@ pub use report::{json, text};
 pub(crate) use stories::effect;
 pub use stories::{Seen, stories};
 pub(crate) use {
+    features::Features,
+    features::producers_with_weak_acks,
+    report::default_in_words,
     report::{text_with, worse_json},
     worse::worse_stories,
 };
@@ -128,6 +132,7 @@ impl Upgrade {
         }
         let defaults = |(kind, definition): (ConfigKind, &'static Definition)| {
             let (before, after) = (definition.default_in(from), definition.default_in(to));
+            // The order of the entries matters in a list, such as `partition.assignment.strategy`, but not in a map.
             let is_reordered = definition.name.ends_with(".map") && entries(before) == entries(after);
             (before != after && !is_reordered).then_some(Setting {
                 kind,

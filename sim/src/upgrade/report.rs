@@ -177,7 +177,8 @@ impl Page {
         }
         for setting in changed {
             let Setting { kind, name: setting_name, before, after } = setting;
-            let (config_type, old_default, new_default) = (whose(*kind), in_words(*before), in_words(*after));
+            let (config_type, old_default, new_default) =
+                (whose(*kind), default_in_words(*before), default_in_words(*after));
             self.say(3, &format!("{config_type} {setting_name}: {old_default} → {new_default}"));
         }
         let names = |is: &dyn Fn(&Setting) -> bool| {
@@ -212,7 +213,7 @@ fn whose(kind: ConfigKind) -> &'static str {
     }
 }
 
-fn in_words(default: Option<DefaultValue>) -> String {
+pub(crate) fn default_in_words(default: Option<DefaultValue>) -> String {
     match default {
         Some(DefaultValue::Value("")) => "empty".to_owned(),
         Some(DefaultValue::Value(value)) => value.to_owned(),
@@ -273,8 +274,8 @@ pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
         json!({
             "setting": setting.name,
             "whose": whose(setting.kind),
-            "before": setting.before.map(|default| in_words(Some(default))),
-            "after": setting.after.map(|default| in_words(Some(default))),
+            "before": setting.before.map(|default| default_in_words(Some(default))),
+            "after": setting.after.map(|default| default_in_words(Some(default))),
         })
     }));
     all

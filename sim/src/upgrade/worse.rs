@@ -3,17 +3,20 @@
 //! The expected results in the scenario files select the candidates. Each candidate is then run in both releases,
 //! because a file need not list either of them.
 
+use super::Features;
 use crate::builtin;
 use crate::jobs;
 use crate::scenario::eras::{self, has_quorum};
-use crate::scenario::file::{Scenario, Verdict};
+use crate::scenario::file::{DeclaredLoss, Scenario, Verdict};
 use crate::scenario::parse::parse;
 use crate::scenario::report::judged;
 use crate::scenario::run::{first_era, run, seed_of};
 use crate::scenario::source::Source;
+use crate::scenario::step::Step;
 use crate::scenario::validate::validate;
 use kafka::era::{Era, Release};
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 /// A built-in scenario that ends worse after an upgrade.
 #[derive(Clone, Debug)]
@@ -25,6 +28,8 @@ pub(crate) struct Worse {
     pub results: [String; 2],
     /// Whether the cluster used ZooKeeper in one release and KRaft in the other.
     pub changes_control_plane: bool,
+    /// The features that the scenario uses.
+    pub features: Features,
     loses_more: bool,
     violates_more: bool,
 }
@@ -56,19 +61,27 @@ fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) 
     if !may_be_worse || !scenario.rules.0.is_empty() {
         return None;
     }
+    // An `expect` may hold only in the releases that the file lists, and would end the run in any other.
+    let mut unchecked = parsed.clone();
+    Arc::make_mut(&mut unchecked.scenario).steps.retain(|step| !matches!(step.bare(), Step::Expect(_)));
     let in_release = |release| {
-        let ready = validate(parsed.clone(), Some(&Era::of(release)), &[]).ok()?;
+        let ready = validate(unchecked.clone(), Some(&Era::of(release)), &[]).ok()?;
         let result = run(&ready, first_era(&ready), seed_of(&ready, None), false).ok()?;
-        (result.unmet.is_none() || result.in_vain).then_some(result)
+        (result.unmet.is_none() || result.in_vain).then(|| (result, Features::of(&ready)))
     };
-    let (before, after) = (in_release(from)?, in_release(to)?);
+    let ((before, mut features), (after, _)) = (in_release(from)?, in_release(to)?);
     let loses_more = after.figures.lost > before.figures.lost;
     let violates_more = violates_more(&before.verdict, &after.verdict);
+    // A loss that a setting allows concerns only the clusters that have this setting.
+    let allowed_by = after.verdict.by.filter(|_| !violates_more);
+    features.weak_acks = matches!(allowed_by, Some(DeclaredLoss::AcksNone | DeclaredLoss::AcksLeader));
+    features.unclean_election = allowed_by == Some(DeclaredLoss::UncleanElection);
     (loses_more || violates_more).then(|| Worse {
         story,
         lesson: scenario.lesson.clone().unwrap_or_else(|| scenario.title.clone()),
         results: [judged(&before), judged(&after)],
         changes_control_plane: has_quorum(scenario, &before.era) != has_quorum(scenario, &after.era),
+        features,
         loses_more,
         violates_more,
     })
@@ -117,6 +130,12 @@ mod tests {
             }
         }
         assert!(pairs > 20, "only {pairs} upgrades were checked");
+    }
+
+    #[test]
+    fn the_data_loss_of_4_1_is_reported_from_a_release_that_its_scenario_does_not_list() {
+        let [from, to] = ["3.7", "4.1"].map(|name| eras::read(name).unwrap().release);
+        assert_eq!(worse_stories(from, to)[0].story, "quorum/empty-eligible-replica-elected");
     }
 
     #[test]

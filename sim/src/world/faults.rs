@@ -7,6 +7,7 @@ use crate::kernel::Kernel;
 use crate::kernel::effects::packet_fact;
 use crate::kernel::encoding::EventKind;
 use crate::moments::Done;
+use crate::net::idle::IdleTimeout;
 use crate::trace::recorder::{Known, MessageEvent};
 use kafka::ids::NodeId;
 use kafka::time::Micros;
@@ -33,6 +34,8 @@ pub(crate) enum Code {
     Volume = 30,
     StepAllClocks = 31,
     Machine = 32,
+    Deploy = 33,
+    DropIdle = 34,
 }
 
 impl Code {
@@ -63,6 +66,8 @@ impl Code {
             Code::AddRule => ("messages held, delayed or dropped", false),
             Code::RemoveRule => ("messages released", true),
             Code::Volume => ("log directory fault injected or cleared", false),
+            Code::Deploy => ("release or settings changed", true),
+            Code::DropIdle => ("idle connections dropped", false),
             Code::Machine => ("machine described", false),
             Code::Disk => ("disk fault injected or cleared", false),
         }
@@ -73,9 +78,14 @@ impl World {
     /// Kills a process with SIGKILL: its memory is lost, its connections close, and the page cache is kept. Has no
     /// effect on a process that is down.
     pub fn kill(&mut self, node: NodeId) {
+        self.end(node, None);
+    }
+
+    /// Ends a process. It is killed unless there is an `exit` reason.
+    pub(crate) fn end(&mut self, node: NodeId, exit: Option<kafka::node::ExitReason>) {
         let id = self.fault(Code::Kill, node, &[]);
         if self.nodes.slot(node).status != Status::Down {
-            self.end_process(node, id, LifeEvent::Ended, None);
+            self.end_process(node, id, LifeEvent::Ended, exit);
         }
         self.finish(id);
     }
@@ -130,7 +140,7 @@ impl World {
     /// Returns whether the simulation is free of active faults. A process that is down does not count as a fault. These
     /// do:
     ///
-    /// - A cut network link.
+    /// - A cut network link, or one that drops idle connections.
     /// - Holding, delaying or dropping messages.
     /// - A paused or slowed process.
     /// - A disk that does not work.
@@ -138,6 +148,7 @@ impl World {
         let Kernel { network, machines, .. } = &self.kernel;
         !network.links.any_cut()
             && network.rules.is_empty()
+            && network.idle.timeouts.is_empty()
             && machines.iter().all(|machine| machine.slow == 1 && machine.disk.is_sound())
             && self.nodes.slots.iter().all(|slot| slot.status != Status::Paused)
     }
@@ -251,6 +262,20 @@ impl World {
         ];
         let id = self.fault(Code::ShapeLink, from, &numbers);
         self.kernel.network.links.shape(from, to, latency, jitter, bytes_per_second);
+        self.finish(id);
+    }
+
+    /// Makes the link drop the connections from `opener` to `acceptor` that are idle for the time `after`.
+    pub(crate) fn drop_idle_connections(
+        &mut self,
+        opener: NodeId,
+        acceptor: NodeId,
+        after: Micros,
+        resets: bool,
+    ) {
+        let id = self.fault(Code::DropIdle, opener, &[u64::from(acceptor.0), after.0, u64::from(resets)]);
+        let timeout = IdleTimeout { after, resets, since: self.nodes.now };
+        self.kernel.network.idle.timeouts.insert((opener, acceptor), timeout);
         self.finish(id);
     }
 

@@ -1,6 +1,7 @@
 //! The cluster under test: its nodes, disks, network and clocks, and the faults that can be injected into them.
 
 pub mod control_plane;
+mod deploy;
 pub(crate) mod external_traffic;
 pub mod facts;
 pub mod faults;
@@ -93,19 +94,7 @@ impl World {
 
     /// Creates a simulated cluster at time zero. Each node starts at its [`spec::NodeSpec::starts_at`].
     pub fn new(spec: &WorldSpec, options: &RunOptions) -> World {
-        let brokers: Vec<NodeId> = (0..spec.nodes.len())
-            .filter(|index| spec.nodes[*index].kind.is_broker())
-            .map(|index| NodeId(index as u16))
-            .collect();
-        let quorum = quorum(spec);
-        let client_ids = Arc::new(client_ids(spec));
-        World::with_processes(spec, options, |node, node_spec| {
-            let mut process = process(node, node_spec, &brokers, quorum.as_ref());
-            if let Process::Broker(broker) = &mut process {
-                broker.set_client_ids(Arc::clone(&client_ids));
-            }
-            process
-        })
+        World::with_processes(spec, options, process_maker(spec))
     }
 
     /// Creates a simulated cluster with custom processes. `make` returns the initial state of each node's process.
@@ -320,6 +309,22 @@ impl World {
     pub fn command_at(&mut self, at: Time, node: NodeId, command: Command) {
         let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
         self.kernel.scheduler.calendar.add(key, node, command);
+    }
+}
+
+/// Returns a function that creates the process of any node of this cluster.
+fn process_maker(spec: &WorldSpec) -> impl Fn(NodeId, &NodeSpec) -> Process + use<> {
+    // A broker that is added later is not in `bootstrap.servers`.
+    let is_initial = |node: &NodeSpec| node.kind.is_broker() && node.starts_at != Time::NEVER;
+    let brokers: Vec<NodeId> =
+        (0..).zip(&spec.nodes).filter(|(_, node)| is_initial(node)).map(|(index, _)| NodeId(index)).collect();
+    let (quorum, client_ids) = (quorum(spec), Arc::new(client_ids(spec)));
+    move |node, node_spec| {
+        let mut process = process(node, node_spec, &brokers, quorum.as_ref());
+        if let Process::Broker(broker) = &mut process {
+            broker.set_client_ids(Arc::clone(&client_ids));
+        }
+        process
     }
 }
 

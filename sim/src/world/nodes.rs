@@ -5,6 +5,7 @@ use kafka::admin::Operator;
 use kafka::broker::Broker;
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::consumer::Consumer;
+use kafka::consumer::member::Member;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, TopicPartition};
 use kafka::node::{Channel, Node};
@@ -201,6 +202,15 @@ impl Nodes {
         let slot = self.slot(node);
         match (&*slot.process, slot.status) {
             (Process::Broker(broker), Status::Up | Status::Paused) => Some(broker),
+            _ => None,
+        }
+    }
+
+    /// Returns the group state and the application of the consumer on a node, if it uses a group.
+    #[inline]
+    pub(crate) fn member(&self, node: NodeId) -> Option<&Member> {
+        match &*self.slot(node).process {
+            Process::Consumer(consumer) => consumer.member(),
             _ => None,
         }
     }

@@ -97,7 +97,11 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     ("a producer with two acks", "\"acks\": \"all\" } }", "\"by\": \"producer-1\", \"acks\": 1 } }"),
     ("an undeclared producer", "\"acks\": \"all\" } }", "\"by\": \"producer-2\" } }"),
-    ("a client that is neither producer nor consumer", "\"producer-1\": {", "\"prod-1\": {"),
+    (
+        "a client that is neither producer nor consumer",
+        "\"producer-1\": {",
+        "\"prod-1\": {}, \"producer-1\": {",
+    ),
     ("a producer with an assignment", "\"producer-1\": {", "\"producer-1\": { \"assign\": \"orders-0\","),
     ("an unknown fact", "BecameLeader", "BecameLeeder"),
     ("an unknown era", "\"2.8\":", "\"2.88\":"),

@@ -124,7 +124,6 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "max.poll.records",
         Effect::None("such a consumer processes records at once, and cannot pause"),
     ),
-    ("consumer/application.rs", "exceptions out of `poll`", Effect::Documented("does not call `poll` again")),
     ("consumer/assignor/sticky.rs", "logged", Effect::None("log messages do not affect behaviour")),
     (
         "consumer/commits.rs",
@@ -132,7 +131,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::Unreachable("applications have no callbacks, and commit positions"),
     ),
     ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
-    ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("does not call `poll` again")),
+    ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("stops reading a partition")),
     (
         "consumer/member.rs",
         "separate blocking call",

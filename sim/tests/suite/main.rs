@@ -28,6 +28,7 @@ mod errors;
 mod explore;
 mod false_alarms;
 mod file_formats;
+mod folder;
 mod group_records;
 #[path = "../json_files/mod.rs"]
 mod json_files;
@@ -52,7 +53,9 @@ mod mixed_releases;
 mod museum;
 mod mutated_scenarios;
 mod network;
+mod new_files;
 mod noise;
+mod operations;
 #[cfg(unix)]
 mod output;
 #[path = "../pages/mod.rs"]
@@ -70,6 +73,7 @@ mod reference;
 mod reference_pages;
 mod release_pairs;
 mod replica_placement;
+mod reports;
 mod request_checks;
 mod rules_decide;
 mod serve;

@@ -197,7 +197,7 @@ fn bad_input_gets_one_error() {
         ("--num-records 9 --brokers 2 --replicas 3", "the number of brokers (2), not 3"),
         ("--num-records 9 --controller zookeeper", "has no ZooKeeper"),
         ("--num-records 9 --disk fast", "`fast` is not a valid value for `disk`"),
-        ("--num-records 9 --producer.config missing.properties", "missing.properties cannot be read"),
+        ("--num-records 9 --producer.config missing.properties", "missing.properties: there is no such file"),
         ("--num-records 9 --producer-props transactional.id=t", "does not simulate transactions"),
         ("--num-records 9 --producer-props buffer.memory=10000", "is larger than `buffer.memory`"),
         ("--num-records 9 --payload-file values.txt", "does not support `--payload-file`"),

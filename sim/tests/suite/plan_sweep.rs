@@ -22,7 +22,17 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 6] = [
+const NOT_DRAWN: [(&str, &str); 16] = [
+    ("verb rolling_restart", WAITS),
+    ("verb drain_broker", WAITS),
+    ("verb prepare_transaction", WAITS),
+    ("verb commit_prepared", "it follows `prepare_transaction`"),
+    ("verb restart_with", "a failure is attributed to the rules of one release and one set of settings"),
+    ("verb add_broker", "a plan draws its faults for a fixed set of brokers"),
+    ("verb unregister_broker", "a plan restarts every broker before it checks liveness"),
+    ("verb drop_idle", "it has no end, and a plan ends every fault before it checks liveness"),
+    ("verb application", "it describes an application, which `--cluster` takes from the user's file"),
+    ("verb stop_workload", "the workloads of a plan have a fixed length"),
     ("verb say", "it only adds a sentence to the story"),
     ("verb ask", "it only adds a sentence to the story"),
     ("verb answer", "it only adds a sentence to the story"),
@@ -30,6 +40,8 @@ const NOT_DRAWN: [(&str, &str); 6] = [
     ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];
+
+const WAITS: &str = "it waits until the cluster is ready, which the other faults of a plan can prevent";
 
 /// Returns the names of all kinds of scenario step, all client options and all modelled client settings.
 fn everything() -> BTreeSet<String> {

@@ -202,6 +202,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
         (json!({ "set_feature": { "feature": "transaction.version", "level": 2 } }), Some(false)),
         (json!({ "remove_voter": "controller-102" }), Some(false)),
         (json!({ "add_voter": "controller-102" }), Some(false)),
+        (json!({ "unregister_broker": "broker-2" }), Some(false)),
         (json!({ "delete_znode": "/controller" }), Some(true)),
     ]
 }
@@ -211,6 +212,9 @@ fn every_operator_verb_has_a_step_for_older_controllers() {
     let table = include_str!("../../src/scenario/verbs/mod.rs");
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.split('"').nth(1));
+    // These steps send no request of their own to the controller.
+    let words =
+        words.filter(|word| !["rolling_restart", "drain_broker", "prepare_transaction"].contains(word));
     let steps = operator_steps();
     let covered = steps.iter().flat_map(|(step, _)| step.as_object().expect("a step").keys());
     assert_eq!(covered.map(String::as_str).collect::<BTreeSet<_>>(), words.collect::<BTreeSet<_>>());

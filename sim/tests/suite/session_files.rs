@@ -325,7 +325,7 @@ fn a_bad_session_file_gets_one_error() {
     let frame = entries(FORMAT_1).into_iter().find(|at| FORMAT_1[*at] == b'F').unwrap();
     refused("has session format 2", &|file| file[14] = b'2');
     refused("its first line", &|file| file[14] = b'x');
-    refused("ends before its first cluster", &|file| file.truncate(40));
+    refused("has no cluster configuration", &|file| file.truncate(40));
     refused(&format!("the entry at byte {frame} has a wrong checksum"), &|file| file[frame + HEADER] ^= 1);
     refused("has a header with a wrong checksum", &|file| file[frame + 10] ^= 1);
     let changes: [(&str, usize, &[u8]); 5] = [

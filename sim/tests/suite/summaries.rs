@@ -1,7 +1,6 @@
 //! Tests that the commands which compare or summarize runs report what consumers experienced, and do not mislead.
 
-use std::path::Path;
-use std::process::Command;
+use crate::folder::Folder;
 
 /// A group that needs 5 s for the records of one poll, but may take only 4 s.
 const SLOW_GROUP: &str = r#"{
@@ -23,12 +22,8 @@ const SLOW_GROUP: &str = r#"{
 
 /// Runs `trial` in a folder that has `slow.json`, and returns its standard output and standard error.
 fn trial(arguments: &str) -> (String, String) {
-    let folder = tempfile::tempdir().expect("a directory");
-    std::fs::write(folder.path().join("slow.json"), SLOW_GROUP).expect("the file is written");
-    let mut command = Command::new(Path::new(env!("CARGO_BIN_EXE_trial")));
-    command.args(arguments.split(' ')).current_dir(folder.path()).env("NO_COLOR", "1");
-    let output = command.output().expect("the command starts");
-    [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("the output is text")).into()
+    let ran = Folder::with(&[("slow.json", SLOW_GROUP)]).trial(arguments);
+    (ran.out, ran.errors)
 }
 
 fn on_one_line(text: &str) -> String {
@@ -73,8 +68,8 @@ fn an_upgrade_that_leaves_zookeeper_says_so_and_also_runs_with_kraft() {
 }
 
 #[test]
-fn a_search_warns_of_steps_that_it_does_not_run_and_has_the_worst_figures() {
+fn a_search_runs_the_files_workload_and_has_the_worst_figures() {
     let (text, errors) = trial("explore --cluster slow.json --profile elections --trials 2");
-    assert!(errors.contains("DO NOT RUN the file's `workload` steps"), "{errors}");
+    assert!(!errors.contains("NOT RUN") && text.contains("commits failed"), "{text}{errors}");
     assert!(text.contains("worst client figures") && text.contains("longest rebalance, ms"), "{text}");
 }

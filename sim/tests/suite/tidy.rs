@@ -445,6 +445,7 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
     for name in names.into_iter().filter(|name| !name.is_empty() && !name.starts_with('#')) {
         let allowed = [
             "bytes",
+            "rand_chacha",
             "rand_core",
             "crc32c",
             "imbl",
@@ -460,7 +461,8 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
             "{name} is a new dependency of the core: it does no IO and stays small"
         );
     }
-    for (name, text) in files("src", "rs") {
+    // The tests of the codec read frames from files.
+    for (name, text) in files("src", "rs").into_iter().filter(|(name, _)| name != "src/wire/codec_tests.rs") {
         let code = without_tests(&text);
         for word in ["std::fs", "std::net", "std::thread", "std::env", "println!", "std::io"] {
             // `compression.rs` is exempt from the ban on `std::io`. The compression crates need its traits even for

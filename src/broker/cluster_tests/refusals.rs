@@ -338,6 +338,10 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("without the leader", Quorum, alter_isr(broker_epoch, "t-0", (0, 0), &[2]), InvalidRequest),
             ("not a replica", Quorum, alter_isr(broker_epoch, "t-0", (0, 0), &[1, 3]), InvalidRequest),
         ],
+        ApiKey::UnregisterBroker => {
+            let request = crate::messages::unregister_broker::UnregisterBrokerRequest { broker: BrokerId(9) };
+            vec![("unknown broker", Quorum, request.into(), BrokerIdNotRegistered)]
+        }
         ApiKey::UpdateFeatures => vec![
             ("negative level", Quorum, feature("metadata.version", -1), InvalidUpdateVersion),
             ("unsupported level", Quorum, feature("metadata.version", 999), InvalidUpdateVersion),

@@ -22,7 +22,8 @@ impl ReplicaManager {
         let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
         let own = self.config.id;
         let may_enter = |follower| {
-            let is_live = self.metadata.live_broker(follower).is_some();
+            let is_live =
+                self.metadata.live_broker(follower).is_some() && !self.stopping_brokers.contains(&follower);
             rules.barred_follower.is_awaited(rules.isr_admission.is_eligible(is_live))
         };
         let by = (rules.high_watermark, rules.planted);

@@ -119,7 +119,9 @@ impl ReplicaManager {
         // A follower that restarted after it sent this fetch may have lost records. To detect a restart, compare the
         // broker epoch in the fetch with the follower's current broker epoch.
         let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
-        let is_live = (self.metadata.live_broker(follower).is_some() && is_same) || planted.admits_the_dead();
+        let is_serving =
+            self.metadata.live_broker(follower).is_some() && !self.stopping_brokers.contains(&follower);
+        let is_live = (is_serving && is_same) || planted.admits_the_dead();
         let epoch_start =
             if planted.ignores_the_epoch_start() { partition.high_watermark } else { leader.epoch_start };
         let admitted = rule.is_eligible(is_live)

@@ -94,6 +94,8 @@ pub struct ReplicaManager {
     pub(in crate::broker) registered_as: Option<BrokerEpoch>,
     /// The broker epochs of all registered brokers, from the metadata log. Set only in KRaft mode.
     pub(in crate::broker) broker_epochs: BTreeMap<BrokerId, BrokerEpoch>,
+    /// With KRaft, the brokers that are in a controlled shutdown. They are not eligible for the ISR (KIP-841).
+    pub(in crate::broker) stopping_brokers: Vec<BrokerId>,
     /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
     pub(super) read_buffers: Vec<Vec<CheckedPartition>>,
     /// A counter that is used to detect changes to this broker's replicas. It increases by one after each request,
@@ -206,6 +208,7 @@ impl ReplicaManager {
             alter_partition: AlterPartitionQueue::default(),
             registered_as: None,
             broker_epochs: BTreeMap::new(),
+            stopping_brokers: Vec::new(),
             read_buffers: Vec::new(),
             changes: 0,
             changed: PartitionMap::default(),

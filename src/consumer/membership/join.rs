@@ -30,6 +30,7 @@ impl Membership {
             return self.look_for_coordinator(now);
         }
         if !self.wants_to_join() {
+            self.join_requests = None;
             return None;
         }
         self.rejoin_needed |= self.era.rules.rejoin_request.is_remembered();

@@ -27,6 +27,7 @@ mod calls;
 mod errors;
 mod requests;
 mod responses;
+mod resume;
 #[cfg(test)]
 mod tests;
 

@@ -30,7 +30,7 @@ impl IsrAdmission {
     }
 
     /// Returns whether a follower is eligible to join the ISR once it has caught up. `is_live` is true if the
-    /// controller lists the follower's broker as alive.
+    /// controller lists the follower's broker as alive and, with KRaft, as not in a controlled shutdown.
     ///
     /// A separate release-dependent rule, `barred-follower`, decides whether the high watermark waits for an ineligible
     /// follower.

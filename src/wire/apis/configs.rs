@@ -31,8 +31,8 @@ const BROKER: i8 = 4;
 type ResourceKey = (i8, Arc<str>);
 
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut described = DescribeConfigsRequest::default();
-    described.include_synonyms = request.bool("IncludeSynonyms");
+    let mut described =
+        DescribeConfigsRequest { resources: Vec::new(), include_synonyms: request.bool("IncludeSynonyms") };
     let (mut checked, mut seen) = (Vec::new(), BTreeSet::new());
     for fields in resources(request)? {
         let key = key(fields);

@@ -160,14 +160,11 @@ fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> R
             response.into()
         }
         Request::DeleteGroups(_) => {
-            let mut response = delete_groups::DeleteGroupsResponse::default();
-            response.error = error.map(Into::into);
-            response.into()
+            delete_groups::DeleteGroupsResponse { error: error.map(Into::into) }.into()
         }
         Request::OffsetDelete(_) => {
-            let mut response = offset_delete::OffsetDeleteResponse::default();
-            response.error = error.map(Into::into);
-            response.into()
+            offset_delete::OffsetDeleteResponse { error: error.map(Into::into), partitions: Vec::new() }
+                .into()
         }
         other => panic!("{other:?} is not about groups or transactions"),
     }

@@ -147,8 +147,7 @@ pub(super) fn describe_cluster(request: &Struct, _: &mut Context<'_>) -> Result<
             }));
         }
     }
-    let mut describe = DescribeClusterRequest::default();
-    describe.include_fenced_brokers = request.bool("IncludeFencedBrokers");
+    let describe = DescribeClusterRequest { include_fenced_brokers: request.bool("IncludeFencedBrokers") };
     let operations = request.bool("IncludeClusterAuthorizedOperations").then_some(CLUSTER_OPERATIONS);
     Ok(Translation::one(describe, move |response: DescribeClusterResponse, context| {
         let brokers = response.brokers.into_iter().map(|broker| {
@@ -168,11 +167,11 @@ pub(super) fn describe_topic_partitions(
     request: &Struct,
     _: &mut Context<'_>,
 ) -> Result<Translation, Refusal> {
-    let mut describe = DescribeTopicPartitionsRequest::default();
-    describe.topics = request.structs("Topics").iter().map(|topic| topic.str("Name").to_string()).collect();
-    describe.partition_limit = request.i32("ResponsePartitionLimit");
-    describe.cursor =
-        request.child("Cursor").map(|at| (at.str("TopicName").to_string(), at.i32("PartitionIndex")));
+    let describe = DescribeTopicPartitionsRequest {
+        topics: request.structs("Topics").iter().map(|topic| topic.str("Name").to_string()).collect(),
+        partition_limit: request.i32("ResponsePartitionLimit"),
+        cursor: request.child("Cursor").map(|at| (at.str("TopicName").to_string(), at.i32("PartitionIndex"))),
+    };
     Ok(Translation::one(describe, |response: DescribeTopicPartitionsResponse, context| {
         let topics = response.topics.into_iter().map(|topic| described_topic(topic, context));
         let cursor =

@@ -198,8 +198,8 @@ fn producers(result: Result<ActiveProducers, ApiError>) -> Struct {
 pub(super) fn describe_log_dirs(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     const REQUEST: Layout = Layout { name: "Topic", ..TOPICS };
     let named = Named::numbers(REQUEST.read_numbers(request, context)?);
-    let mut described = DescribeLogDirsRequest::default();
-    described.partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect());
+    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect());
+    let described = DescribeLogDirsRequest { partitions };
     Ok(Translation::one(described, |response: DescribeLogDirsResponse, _| {
         fields! { Results: response.directories.into_iter().map(log_dir).collect::<Vec<_>>() }
     }))

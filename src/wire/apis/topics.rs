@@ -157,8 +157,7 @@ fn new_topic(entry: &Struct, release: Release) -> Result<NewTopic, ApiError> {
 }
 
 pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut delete = CompleteDeleteTopicsRequest::default();
-    delete.timeout = timeout(request);
+    let mut delete = CompleteDeleteTopicsRequest { timeout: timeout(request), ..Default::default() };
     let names = request.strs("TopicNames").into_iter().map(|name| (Some(name), None));
     let keys = names
         .chain(request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), topic_id(topic))));

@@ -168,12 +168,14 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
 }
 
 pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut list = CompleteListTransactionsRequest::default();
-    list.states = request.strs("StateFilters");
-    list.producer_ids = request.i64s("ProducerIdFilters");
-    list.longer_than =
-        Some(request.i64("DurationFilter")).filter(|millis| *millis >= 0).map(Micros::from_millis);
-    list.pattern = request.nullable_str("TransactionalIdPattern");
+    let list = CompleteListTransactionsRequest {
+        states: request.strs("StateFilters"),
+        producer_ids: request.i64s("ProducerIdFilters"),
+        longer_than: Some(request.i64("DurationFilter"))
+            .filter(|millis| *millis >= 0)
+            .map(Micros::from_millis),
+        pattern: request.nullable_str("TransactionalIdPattern"),
+    };
     Ok(Translation::one(list, |response: CompleteListTransactionsResponse, _| {
         let states = response.transactions.into_iter().map(|listed| {
             fields! {

@@ -29,7 +29,7 @@ impl Random {
         times > 0 && self.below(times) == 0
     }
 
-    /// Returns one of the choices.
+    /// Returns a random element of `choices`.
     pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
         choices[self.below(choices.len())].clone()
     }

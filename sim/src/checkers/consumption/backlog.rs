@@ -171,23 +171,8 @@ impl Checks {
                 Backlog { resumes_at: resumes_at.unwrap_or(Offset::ZERO), records: 0, oldest: None },
             );
         }
-        for (partition, progress) in &mut measurements.partitions {
-            let Some(log) = self.history.get(*partition).filter(|log| log.lost.len() > progress.losses_seen)
-            else {
-                continue;
-            };
-            progress.forget_lost(log);
-            // The reader has not polled since the log was truncated. With KIP-320 it may still notice and move back.
-            let detects =
-                |owner: &Owner<'_>| nodes.slot(owner.node).era.rules.position_validation.tracks_epochs();
-            if let Some(backlog) =
-                backlogs.get_mut(partition).filter(|_| owners.get(partition).is_some_and(detects))
-            {
-                backlog.resumes_at = backlog.resumes_at.min(progress.next);
-            }
-        }
         let processed = measurements.latency.count;
-        ReaderAtEnd {
+        let mut reader = ReaderAtEnd {
             reader,
             measurements,
             consumers,
@@ -197,6 +182,26 @@ impl Checks {
             backlogs,
             processed,
             skipped: 0,
+        };
+        self.forget_lost_records(&mut reader, nodes);
+        reader
+    }
+
+    /// Handles the partitions that have lost committed records since the reader last polled them.
+    fn forget_lost_records(&self, reader: &mut ReaderAtEnd<'_>, nodes: &Nodes) {
+        for (partition, progress) in &mut reader.measurements.partitions {
+            let Some(log) = self.history.get(*partition).filter(|log| log.lost.len() > progress.losses_seen)
+            else {
+                continue;
+            };
+            progress.forget_lost(log);
+            // With KIP-320 the consumer may still notice the truncation and move back.
+            let detects =
+                |owner: &Owner<'_>| nodes.slot(owner.node).era.rules.position_validation.tracks_epochs();
+            let may_move_back = reader.owners.get(partition).is_some_and(detects);
+            if let Some(backlog) = reader.backlogs.get_mut(partition).filter(|_| may_move_back) {
+                backlog.resumes_at = backlog.resumes_at.min(progress.next);
+            }
         }
     }
 

@@ -21,7 +21,7 @@ use super::history::{CommittedLog, History};
 use super::ledger::{Ledger, Outcome};
 use super::spans::Spans;
 use crate::histogram::Histogram;
-use crate::world::nodes::{Nodes, Process};
+use crate::world::nodes::Nodes;
 use kafka::command::Delivery;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::RebalanceEvent;
@@ -55,9 +55,10 @@ struct Polled {
 }
 
 impl Polled {
-    /// Returns whether these records were polled by an earlier application than that of the consumer's current member.
+    /// Returns whether these records were polled by an earlier application than that of the consumer's current member,
+    /// or were dropped after an exception.
     fn was_dropped_by(&self, member: Option<&Member>) -> bool {
-        member.is_some_and(|member| self.polled_at < member.created_at())
+        member.is_some_and(|it| self.polled_at < it.application.dropped_before().unwrap_or(it.created_at()))
     }
 }
 
@@ -134,7 +135,7 @@ impl Consumption {
                 let Some(log) = history.get(*partition) else { return };
                 let State { readers, polled } = Arc::make_mut(&mut self.0);
                 let (reader, queue) = (measurements(readers, node, nodes), polled.entry(node).or_default());
-                let member = member(node, nodes);
+                let member = nodes.member(node);
                 while queue.front().is_some_and(|records| records.was_dropped_by(member)) {
                     queue.pop_front();
                 }
@@ -171,7 +172,7 @@ impl Consumption {
                 reader.last_failed_commit = Some((now, error.name(&nodes.slot(node).era).to_owned()));
             }
             Delivery::Rebalanced(RebalanceEvent::Assigned(_)) => {
-                let last = member(node, nodes).and_then(|member| member.membership.last_rebalance());
+                let last = nodes.member(node).and_then(|member| member.membership.last_rebalance());
                 if let Some((generation, join_requests)) = last {
                     self.reader(node, nodes).rebalances.on_member_done(generation, join_requests, now);
                 }
@@ -192,13 +193,6 @@ fn measurements<'a>(
     nodes: &Nodes,
 ) -> &'a mut Measurements {
     readers.entry(Reader::on(node, nodes)).or_insert_with(|| Measurements::new(nodes.now))
-}
-
-fn member(node: NodeId, nodes: &Nodes) -> Option<&Member> {
-    match &*nodes.slot(node).process {
-        Process::Consumer(consumer) => consumer.member(),
-        _ => None,
-    }
 }
 
 /// Returns when the producer of a batch received its acknowledgement. If it has received none, returns when the batch

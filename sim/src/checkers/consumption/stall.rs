@@ -157,7 +157,13 @@ impl Diagnosis<'_> {
             member.membership.coordinator().is_none_or(|(_, broker)| (self.seen.is_cut)(node, broker))
         }) {
             "no member can reach the group coordinator"
-        } else if self.members().any(|(_, member)| member.membership.join_requests().is_some()) {
+        } else if let Some((began, _)) =
+            self.members().filter_map(|(_, it)| it.membership.join_requests()).min()
+        {
+            let lasted = nodes.now.since(began);
+            if lasted < SHORTEST_STALL {
+                return format!("no member rejoined the group until {} s ago", lasted.millis() / 1000);
+            }
             "the group is still rebalancing"
         } else if self.members().any(|(_, member)| matches!(member.application.doing, Doing::Works { .. })) {
             "a member is still processing records, and has not rejoined the group"

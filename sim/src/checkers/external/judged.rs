@@ -99,7 +99,9 @@ impl Checks {
                 Some(account) if !account.undecided.is_empty() => {
                     (false, "several groups consume a partition, and no report names the application's group")
                 }
-                Some(account) => (account.passed > 0, "no group has committed past a record with an id"),
+                Some(account) => {
+                    (account.passed > 0, "no group has committed past a record that --record-id identifies")
+                }
                 None => (false, "no test has reported the processed records (--record-id and POST /report)"),
             },
             "stable-offset-arrives" if self.ledger.transactions.has_external() => {

@@ -127,6 +127,7 @@ impl Ledger {
             rest: None,
             is_deleted: false,
             is_orphan: false,
+            orphaned_at: Time::NEVER,
             order,
         });
         self.record_outcome(id, partition, Outcome::Acked(at, Some(offset)));

@@ -577,3 +577,20 @@ pub(in crate::checkers) fn written(
     })
     .collect()
 }
+
+/// A transaction that one process hands over to another.
+impl Transactions {
+    /// Returns the number of the transaction that a producer has begun last.
+    pub(crate) fn current_of(&self, producer: NodeId) -> Option<usize> {
+        Some(effective_index(&self.all, self.applications.get(&producer)?.current?))
+    }
+
+    /// Makes the next calls of `producer` apply to the transaction with this number.
+    pub(crate) fn resume(&mut self, producer: NodeId, number: usize) {
+        if let Some(application) = Arc::make_mut(&mut self.applications).get_mut(&producer) {
+            application.current = Some(number);
+            let transaction = &mut Arc::make_mut(&mut self.all)[number];
+            (transaction.producer, transaction.is_abandoned) = (producer, false);
+        }
+    }
+}

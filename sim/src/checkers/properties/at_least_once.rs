@@ -213,6 +213,17 @@ impl AtLeastOnce {
         }
     }
 
+    /// Stops counting records as in progress if their application has dropped them after an exception.
+    fn forget_dropped_records(&mut self, key: &Key, nodes: &Nodes) {
+        let has_dropped = |node: &&NodeId| {
+            let application = nodes.member(**node).map(|member| &member.application);
+            application.is_some_and(|it| it.dropped_before().is_some() && !it.has_work_of(key.1))
+        };
+        for node in self.in_progress.keys().filter(has_dropped).copied().collect::<Vec<_>>() {
+            Arc::make_mut(&mut self.in_progress).entry(node).or_default().retain(|(of, _)| of != key);
+        }
+    }
+
     fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
         let (group, partition) = key;
         let committed = groups.get(group).and_then(|seen| seen.committed.get(partition));
@@ -229,6 +240,7 @@ impl AtLeastOnce {
             }
         }
         self.excuse_skipped_records(key, context.nodes);
+        self.forget_dropped_records(key, context.nodes);
         let start = ghost.replicas.iter().map(|replica| replica.start.0).fold(ghost.deleted.0, i64::max);
         let mut open = self.done.get(key).map(|done| done.gaps(start, committed.0)).unwrap_or_default();
         for (of, held) in self.in_progress.values().flatten() {

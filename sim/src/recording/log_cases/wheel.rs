@@ -50,7 +50,7 @@ impl WheelCase {
             None => "no further task".to_owned(),
         });
         Err(Stopped::Differs(format!(
-            "after {place} equal tasks, Kafka fires {kafka}, and Trial fires {trial}"
+            "the first {place} timer tasks expire in the same order; the next is {kafka} in Kafka, but {trial} in Trial"
         )))
     }
 

@@ -240,6 +240,7 @@ pub fn of_node(scenario: &Scenario, base: &Era, node: &str) -> Era {
         Some(("broker", _)) => "brokers",
         Some(("producer" | "consumer", _)) => "clients",
         Some(("controller", _)) => "controllers",
+        _ if scenario.cluster.clients.get(node).is_some() => "clients",
         _ => return base.clone(),
     };
     let eras = &scenario.cluster.eras;

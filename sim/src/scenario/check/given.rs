@@ -78,7 +78,7 @@ pub fn apply(
             let anywhere = kinds.iter().find(|kind| config::Definition::find(**kind, setting).is_some());
             let asked = anywhere.unwrap_or(&kinds[0]);
             for kind in here.iter().chain(here.is_empty().then_some(asked)) {
-                check(*kind, era, setting, value)
+                check(*kind, era, &[(setting.to_owned(), value.clone())])
                     .map_err(|error| problem(names, &target, name, era, &error, target == Target::All))?;
             }
             everywhere.retain(|kind| here.contains(kind));
@@ -194,17 +194,15 @@ fn kinds(target: &Target) -> &'static [ConfigKind] {
     }
 }
 
-/// Checks that the Kafka release `era` has the broker, topic or client setting `setting`, and accepts `value` for it.
-fn check(kind: ConfigKind, era: &Era, setting: &str, value: &str) -> Result<(), ConfigError> {
-    let one = [(setting.to_owned(), value.to_owned())];
+/// Checks settings of one kind as Kafka does, with the defaults for all other settings.
+pub(crate) fn check(kind: ConfigKind, era: &Era, settings: &[Given]) -> Result<(), ConfigError> {
     match kind {
-        ConfigKind::Broker => BrokerConfig::new(era, BrokerId(0), &one).map(drop),
+        ConfigKind::Broker => BrokerConfig::new(era, BrokerId(0), settings).map(drop),
         ConfigKind::Topic => {
-            let defaults = BrokerConfig::new(era, BrokerId(0), &[])?.topic_defaults;
-            defaults.with(era, &one).map(drop)
+            BrokerConfig::new(era, BrokerId(0), &[])?.topic_defaults.with(era, settings).map(drop)
         }
-        ConfigKind::Producer => ProducerConfig::new(era, &one).map(drop),
-        ConfigKind::Consumer => ConsumerConfig::new(era, &one).map(drop),
+        ConfigKind::Producer => ProducerConfig::new(era, settings).map(drop),
+        ConfigKind::Consumer => ConsumerConfig::new(era, settings).map(drop),
     }
 }
 

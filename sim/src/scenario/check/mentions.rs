@@ -88,7 +88,7 @@ pub fn partitions(names: &Names, many: &Many<Partition>, path: &Path) -> Result<
 
 /// Checks that a broker exists.
 pub fn broker_at(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
-    if names.brokers.iter().any(|broker| broker.name == name) {
+    if names.all_brokers().any(|broker| broker.name == name) {
         return Ok(());
     }
     let known: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
@@ -105,6 +105,10 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         Role::Leader(of) | Role::Follower(of, _) => return partition_at(names, *of, path),
         Role::Node(name) => name.as_str(),
     };
+    if role.is_several() {
+        let problem = Problem::new(format!("expected one node here, but `{role}` can mean several"));
+        return Err((path.clone(), problem.help("only faults take a rack or a list of nodes")));
+    }
     if is_external_name(name) {
         let problem =
             Problem::new(format!("`{name}` means real clients, which only network faults can name"));
@@ -212,6 +216,10 @@ pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
 pub(in crate::scenario) fn link_end(names: &Names, end: &Role, path: &Path) -> Result<(), Found> {
     match end {
         Role::Node(name) if is_external_name(name) => Ok(()),
+        several if several.is_several() => {
+            let each = names.each_node(several).map_err(|problem| (path.clone(), problem))?;
+            each.iter().try_for_each(|end| link_end(names, end, path))
+        }
         _ => role(names, end, NodeKinds::Nodes, path),
     }
 }

@@ -2,7 +2,9 @@
 //! overrides of release-dependent behaviour, sizes, and whether each step can have an effect. [`validate`] runs them in
 //! order.
 
+mod client_kinds;
 mod client_quotas;
+pub(in crate::scenario) mod deployments;
 pub(in crate::scenario) mod effects;
 pub mod eras;
 pub mod given;
@@ -14,6 +16,7 @@ mod notes;
 pub mod order;
 pub(in crate::scenario) mod posted;
 pub mod settings;
+pub(in crate::scenario) mod several;
 pub(in crate::scenario) mod size;
 pub(in crate::scenario) mod steps;
 pub(in crate::scenario) mod threads;

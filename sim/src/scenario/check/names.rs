@@ -8,6 +8,7 @@
 //! - A `consume` step uses `consumer-1`.
 //! - A `workload` step uses `producer-1`.
 
+use super::client_kinds::kind_of_client;
 use crate::record_name;
 use crate::scenario::cluster::{ClientSpec, TopicSpec, broker_id};
 use crate::scenario::file::{Batches, Scenario};
@@ -126,6 +127,10 @@ pub struct Names {
     pub(in crate::scenario) log_dirs: Vec<(String, Vec<std::sync::Arc<str>>)>,
     /// The names of the brokers whose hardware a `machines` step may limit.
     pub(in crate::scenario) with_machine: BTreeSet<String>,
+    /// The brokers that `add_broker` steps add. They are not in `brokers`.
+    pub(in crate::scenario) added_brokers: Vec<BrokerName>,
+    /// The name and the `broker.rack` of each broker that has one.
+    pub(crate) racks: Vec<(String, String)>,
     /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,
 }
@@ -152,15 +157,14 @@ impl Names {
             let id = broker_id(name).expect("broker names were validated during parsing");
             names.log_dirs.push((name.to_owned(), super::log_dirs::of_broker(scenario, name)));
             names.brokers.push(BrokerName { name: name.to_owned(), id });
+            let own = scenario.cluster.brokers.0.get(name).and_then(|own| own.get("broker.rack"));
+            let rack = own.map(|Setting(rack)| rack.trim()).or(setting("broker.rack"));
+            names.racks.extend(rack.map(|rack| (name.to_owned(), rack.to_owned())));
         }
         let cluster = Path::default().key("cluster");
         for (name, spec) in &scenario.cluster.clients.0 {
             let path = cluster.key("clients").name(name);
-            let Some(kind) = ClientKind::of(name) else {
-                let problem = Problem::new(format!("`{name}` is not a valid client name"))
-                    .help("expected `producer-` or `consumer-` and a number from 1: `producer-1`");
-                return Err((path, problem));
-            };
+            let kind = kind_of_client(name, spec).map_err(|problem| (path, problem))?;
             let spec = match kind {
                 ClientKind::Producer => spec.clone(),
                 ClientKind::Consumer => spec.over(&scenario.cluster.consumers),
@@ -372,4 +376,21 @@ fn acks_of(client: &Client) -> Option<&str> {
         .settings
         .get("acks")
         .map(|Setting(acks)| if acks.trim() == "-1" { "all" } else { acks.trim() })
+}
+
+impl Names {
+    /// Returns the brokers of the cluster, and then those that steps add.
+    pub(in crate::scenario) fn all_brokers(&self) -> impl Iterator<Item = &BrokerName> {
+        self.brokers.iter().chain(&self.added_brokers)
+    }
+
+    /// Returns the client with this name.
+    pub(crate) fn client(&self, name: &str) -> Option<&Client> {
+        self.clients.iter().find(|client| client.name == name)
+    }
+
+    /// Returns whether the client with this name is a producer.
+    pub(crate) fn is_producer(&self, name: &str) -> bool {
+        self.client(name).is_some_and(|client| client.kind == ClientKind::Producer)
+    }
 }

@@ -67,9 +67,9 @@ fn topics(topics: &mut Table<TopicSpec>) {
 }
 
 fn clients(clients: &mut Table<ClientSpec>) {
-    clients.0.sort_by_cached_key(|(name, _)| {
+    clients.0.sort_by_cached_key(|(name, spec)| {
         let number = name.rsplit('-').next().and_then(|number| number.parse::<u32>().ok());
-        (ClientKind::of(name) != Some(ClientKind::Producer), number, name.clone())
+        (ClientKind::of_client(name, spec) != Some(ClientKind::Producer), number, name.clone())
     });
 }
 

@@ -4,6 +4,7 @@
 //! file and the Kafka release to each error. A valid Kafka setting that Trial does not model is accepted, and the user
 //! is informed.
 
+use super::deployments::{Change, Deployments, Refused, Start};
 use super::worlds::is_of_others;
 use crate::scenario::cluster::Controllers;
 use crate::scenario::eras::{has_quorum, of_node};
@@ -19,6 +20,10 @@ use kafka::config::{ConsumerConfig, LogDirsConfig, ProducerConfig, TopicConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use std::collections::BTreeSet;
+
+/// The note on an upgrade with ZooKeeper, in which Trial's brokers negotiate the versions of their requests.
+const PROTOCOL_VERSION: &str = "inter.broker.protocol.version (a real upgrade must keep it at the old release, and \
+    raise it in a second rolling restart)";
 
 /// Converts settings to the name-value pairs that the config constructors take.
 pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
@@ -139,7 +144,8 @@ pub fn check(
         config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &cluster.key("settings")))?;
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
-    let mut topics = SettingsCheck { check, era, defaults };
+    let start = Start { scenario, names, era: base };
+    let mut topics = SettingsCheck { check, era, defaults, start, deployments: Deployments::default() };
     for (topic, spec) in &scenario.cluster.topics.0 {
         topics.settings(&pairs(&spec.settings), &cluster.key("topics").key(topic))?;
     }
@@ -268,12 +274,35 @@ pub(in crate::scenario) struct SettingsCheck<'a> {
     /// The Kafka release that the cluster's first broker runs. Topic settings are validated against this release.
     pub era: Era,
     defaults: TopicConfig,
+    pub start: Start<'a>,
+    deployments: Deployments,
 }
 
 impl SettingsCheck<'_> {
+    /// Checks that a node can restart with another release or other settings. `path` is the argument of the step.
+    pub fn deployment(&mut self, node: &str, change: Change<'_>, path: &Path) -> Result<(), Found> {
+        let settings = path.key("settings");
+        let deployed =
+            self.deployments.apply(self.start, node, change, path).map_err(|refused| match refused {
+                Refused::Setting(kind, era, error) => self.check.found(kind, &era, &error, &settings),
+                Refused::Other(found) => found,
+            })?;
+        let given = change.settings.0.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
+        left_out(&Table(given.collect())).map_err(|(name, problem)| (settings.key(name), problem))?;
+        self.check.note_unused(self.start.config_kind(node), &deployed.era, change.settings.names());
+        let ignored =
+            deployed.ignored.iter().map(|name| format!("{name} (removed in Kafka {})", deployed.era));
+        self.check.unused.extend(ignored);
+        let Start { scenario, names, era } = self.start;
+        if change.release.is_some() && names.client(node).is_none() && !has_quorum(scenario, era) {
+            self.check.unused.insert(PROTOCOL_VERSION.to_owned());
+        }
+        Ok(())
+    }
+
     /// Validates the settings of one topic.
     pub fn settings(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
-        let SettingsCheck { check, era, defaults } = self;
+        let SettingsCheck { check, era, defaults, .. } = self;
         let result = defaults.with(era, settings);
         result.map_err(|error| check.found(ConfigKind::Topic, era, &error, path))?;
         check.note_unused(ConfigKind::Topic, era, settings.iter().map(|(name, _)| name.as_str()));

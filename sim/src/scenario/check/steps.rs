@@ -1,5 +1,6 @@
 //! Validates the steps of a scenario one by one. Each kind of step has its own check.
 
+use super::several::one_for_each_node;
 use crate::scenario::file::Scenario;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -29,6 +30,11 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
             );
             return Err((path, problem.help("put the steps that advance time after the `when` step")));
         }
+        if in_trigger && step.added().is_some_and(|added| added.waits()) {
+            let problem =
+                Problem::new(format!("`{}` is not allowed in `when`, because it takes time", step.verb()));
+            return Err((path, problem.help("wait for the condition with `run_until` instead")));
+        }
         if in_trigger && matches!(step, Step::Ask(_) | Step::Answer(_)) {
             let problem = Problem::new("`ask` and `answer` are not allowed in `when`");
             return Err((
@@ -52,5 +58,9 @@ fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
         let help = "use `allow_no_effect` only on a step that performs an action or waits for a condition";
         return Err((path.name("may_miss"), problem.help(help)));
     }
-    step.check(names, path)
+    let each = one_for_each_node(step, &|role| names.each_node(role));
+    match each.map_err(|problem| (path.key(step.verb()), problem))? {
+        Some(each) => each.iter().try_for_each(|step| step.check(names, path)),
+        None => step.check(names, path),
+    }
 }

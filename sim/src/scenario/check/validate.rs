@@ -216,6 +216,7 @@ fn validate_for(
 /// are unchanged.
 fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     let counted = Names::of(changed)?;
+    names.racks = counted.racks;
     if counted.topic_defaults == names.topic_defaults {
         return Ok(());
     }
@@ -396,6 +397,13 @@ fn property(name: &str, path: Path) -> Result<(), Found> {
 }
 
 fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
+    // The cluster starts without the brokers that steps add.
+    let initial = (!names.added_brokers.is_empty()).then(|| {
+        let mut initial = names.clone();
+        initial.added_brokers.clear();
+        initial
+    });
+    let names = initial.as_ref().unwrap_or(names);
     let path = Path::default().key("cluster");
     if let Some(at) = &scenario.cluster.controller_at {
         broker_at(names, at, &path.key("controller_at"))?;
@@ -519,7 +527,7 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         ));
     }
     let factor = with_defaults.replication_factor.unwrap_or(1);
-    let brokers = names.brokers.len();
+    let brokers = names.all_brokers().count();
     if factor < 1 || factor as usize > brokers {
         let problem = Problem::new(format!(
             "the replication factor must be between 1 and the number of brokers ({brokers}), not {factor}"
@@ -536,7 +544,7 @@ pub fn replica_list(names: &Names, replicas: &[i32], path: &Path) -> Result<(), 
         return Err((path.clone(), Problem::new("a partition must have at least one replica")));
     }
     for (index, id) in replicas.iter().enumerate() {
-        if !names.brokers.iter().any(|broker| broker.id == *id) {
+        if !names.all_brokers().any(|broker| broker.id == *id) {
             let ids: Vec<String> = names.brokers.iter().map(|broker| broker.id.to_string()).collect();
             let problem = Problem::new(format!("there is no broker {id}")).help(format!(
                 "expected a broker id (0 to {LARGEST_BROKER_ID}); the broker ids in this cluster are {ids}",

@@ -1,4 +1,4 @@
-//! Conditions on consumer groups. Their argument types are in [`crate::scenario::groups`].
+//! Conditions on consumer groups. Most of their argument types are in [`crate::scenario::groups`].
 
 use super::{Claim, claim};
 use crate::scenario::check::members::{group, member};
@@ -8,6 +8,10 @@ use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::watch::Watch;
 use crate::scenario::source::{Found, Path};
+use crate::scenario::strict::objects;
+use crate::scenario::words::Partition;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 impl Claim<GroupIs> for claim::Group {
@@ -88,5 +92,75 @@ impl Claim<ResultsAre> for claim::Results {
 
     fn say(results: &ResultsAre, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(results, f)
+    }
+}
+
+/// The argument of the condition `lag`.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct LagIs {
+    /// The group id.
+    pub group: String,
+    /// The partition.
+    pub of: Partition,
+    /// The exact lag.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is: Option<u64>,
+    /// The lowest lag.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at_least: Option<u64>,
+    /// The highest lag.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at_most: Option<u64>,
+}
+
+objects!(LagIs);
+
+impl LagIs {
+    /// Returns the lag, if the partition has a leader and the group has committed an offset for it.
+    fn actual(&self, watch: &Watch<'_>) -> Option<u64> {
+        let (look, of) = (watch.look(), self.of.0);
+        let leader = look.replica(look.0.nodes.broker_node(look.leader(of)?)?, of)?;
+        Some((leader.high_watermark - look.committed(&self.group, of)?).max(0) as u64)
+    }
+}
+
+impl Claim<LagIs> for claim::Lag {
+    fn check(lag: &LagIs, names: &Names, path: &Path) -> Result<(), Found> {
+        if lag.is.is_some() == lag.at_least.or(lag.at_most).is_some() {
+            return Err((
+                path.clone(),
+                Problem::new("the `lag` condition needs either `is`, or `at_least` or `at_most`"),
+            ));
+        }
+        group(names, &lag.group, &path.key("group"))?;
+        partition_at(names, lag.of.0, &path.key("of"))
+    }
+
+    fn holds(lag: &LagIs, watch: &Watch<'_>) -> bool {
+        let wanted = lag.is.or(lag.at_least).unwrap_or(0)..=lag.is.or(lag.at_most).unwrap_or(u64::MAX);
+        lag.actual(watch).is_some_and(|actual| wanted.contains(&actual))
+    }
+
+    fn what_is(lag: &LagIs, watch: &Watch<'_>) -> Vec<String> {
+        let (group, of) = (&lag.group, lag.of);
+        vec![match lag.actual(watch) {
+            Some(actual) => format!("group {group} has a lag of {actual} in {of}"),
+            None => format!("{of} has no leader, or group {group} has no committed offset for it"),
+        }]
+    }
+
+    fn say(lag: &LagIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let bounds = [("", lag.is), ("at least ", lag.at_least), ("at most ", lag.at_most)];
+        let bounds: Vec<String> =
+            bounds.iter().filter_map(|(word, value)| Some(format!("{word}{}", (*value)?))).collect();
+        write!(
+            f,
+            "group {group} has a lag of {lag} in {partition}",
+            group = lag.group,
+            lag = bounds.join(" and "),
+            partition = lag.of
+        )
     }
 }

@@ -22,6 +22,7 @@ mod replicas;
 mod segments;
 mod transactions;
 
+pub use groups::LagIs;
 pub(in crate::scenario) use made_of::check_all;
 pub use {
     cluster::*, latest::LatestIs, log_dirs::*, measured::*, partitions::*, records::*, replicas::*,
@@ -302,6 +303,9 @@ conditions! {
         /// Like `metric`, for a metric whose value is a fraction between 0 and 1, such as
         /// `NetworkProcessorAvgIdlePercent`. The bounds `at_least` and `at_most` are in percent.
         MetricPercent(MetricIs) = "metric_percent";
+        /// The lag of a `group` in partition `of` equals `is`, or is `at_least` or `at_most` a number. As in
+        /// `kafka-consumer-groups.sh`, the lag is the high watermark minus the committed offset.
+        Lag(LagIs) = "lag";
     }
 }
 

@@ -66,7 +66,8 @@ pub struct Cluster {
     /// Defaults for all consumers. A consumer's entry in `clients` overrides them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub consumers: ClientSpec,
-    /// The producers (`producer-1`) and consumers (`consumer-1`), each with its settings.
+    /// The producers (`producer-1`) and consumers (`consumer-1`), each with its settings. A client can have its own
+    /// name, such as `billing-app`, if it has a key that only producers or only consumers have.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub clients: Table<ClientSpec>,
     /// Lets some nodes run a different Kafka release from the rest of the cluster. Maps a node name, `brokers`,
@@ -414,7 +415,7 @@ impl JsonSchema for TopicSpec {
     }
 }
 
-/// The entry of a producer or a consumer in a scenario file. The client's name determines which of the two it is.
+/// The entry of a producer or a consumer in a scenario file. Its name or its keys determine which it is.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientSpec {
     /// The partitions that are assigned to the consumer at the start of the scenario.

@@ -7,5 +7,6 @@ pub(in crate::scenario) mod forms;
 pub mod groups;
 pub mod own_assignor;
 mod quantities;
+pub(in crate::scenario) mod role;
 pub mod step;
 pub mod words;

@@ -1,4 +1,4 @@
-//! The basic value types of scenario files: durations, roles, partitions, settings, and one-or-many lists.
+//! The basic value types of scenario files: durations, partitions, settings, and one-or-many lists.
 //!
 //! Each type has a single parser, so that an invalid value is reported at its position in the file. The type's JSON
 //! Schema accepts the same strings as its parser. Whether a broker or topic exists is checked later, by
@@ -6,7 +6,6 @@
 
 use crate::limits::LONGEST_JUMP;
 use crate::scenario::text::spelling::any_case;
-use crate::world::nodes::{ALL_CLIENTS, CLIENT_PREFIX, client_node_name};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -53,6 +52,7 @@ pub(in crate::scenario) use from_text;
 pub struct Span(pub Micros);
 
 pub use super::quantities::{Bandwidth, ByteSize, CpuTime};
+pub use super::role::Role;
 pub use crate::limits::LONGEST_SPAN;
 
 from_text!(Span, "a duration such as \"500ms\", \"10s\" or \"2m\"", {
@@ -276,89 +276,6 @@ impl fmt::Display for Destination {
     }
 }
 
-/// A reference to a node: its name, or a role such as `leader of orders-0` that is resolved to a node when it is used.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Role {
-    /// A node by name: `broker-1`, `zookeeper`, `producer-1`.
-    Node(String),
-    /// Refers to the broker that currently leads the given partition, according to the cluster metadata.
-    Leader(TopicPartition),
-    /// Refers to a running follower of the given partition. The number is an index into the partition's running
-    /// followers, which are in replica assignment order.
-    Follower(TopicPartition, usize),
-    /// Refers to the node that is currently the active controller.
-    Controller,
-}
-
-from_text!(Role, "a node such as \"broker-1\" or a role such as \"leader of orders-0\"", {
-    "type": "string",
-    "description": "A node, given by its name (broker-1, zookeeper, producer-1) or by its current role: controller, \
-                    leader of orders-0, follower of orders-0, or other follower of orders-0 (the second \
-                    running follower). In network faults of trial serve, client:ID is the real client with that \
-                    client.id, and clients is all of them.",
-    "pattern": format!(
-        "^([a-zA-Z]+-[0-9]+|client:.*|{}|({}) .+-[0-9]+)$",
-        any_case("zookeeper|operator|controller|clients"),
-        any_case("leader of|follower of|other follower of")
-    )
-});
-
-impl Role {
-    /// Parses a node name, or a role such as `leader of orders-0`.
-    pub fn parse(text: &str) -> Result<Role, String> {
-        let lower = text.to_ascii_lowercase();
-        if lower.starts_with(CLIENT_PREFIX) {
-            return Ok(Role::Node(client_node_name(&text[CLIENT_PREFIX.len()..])));
-        }
-        if let Some((part, of)) = lower.split_once(" of ") {
-            // Take the partition from the original text, not the lowercase copy: topic names are case-sensitive.
-            let partition = Partition::parse(&text[text.len() - of.len()..])?.0;
-            return match part {
-                "leader" => Ok(Role::Leader(partition)),
-                "follower" => Ok(Role::Follower(partition, 0)),
-                "other follower" => Ok(Role::Follower(partition, 1)),
-                _ => {
-                    let near = crate::scenario::problem::near(part, ["leader", "follower", "other follower"]);
-                    let suggestion =
-                        near.map_or(String::new(), |role| format!("did you mean `{role} of {partition}`? "));
-                    Err(format!(
-                        "`{text}` is not a replica role; {suggestion}expected `leader of`, `follower of` or \
-                         `other follower of`"
-                    ))
-                }
-            };
-        }
-        if lower == "controller" {
-            return Ok(Role::Controller);
-        }
-        let is_node = matches!(lower.as_str(), "zookeeper" | "operator" | ALL_CLIENTS)
-            || lower.split_once('-').is_some_and(|(kind, number)| {
-                !kind.is_empty()
-                    && kind.bytes().all(|byte| byte.is_ascii_lowercase())
-                    && !number.is_empty()
-                    && number.bytes().all(|byte| byte.is_ascii_digit())
-            });
-        if is_node {
-            return Ok(Role::Node(lower));
-        }
-        Err(format!(
-            "`{text}` is neither a node nor a role; expected one such as `broker-1`, `controller` or `leader of orders-0`"
-        ))
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Role::Node(name) => f.pad(name),
-            Role::Leader(partition) => write!(f, "leader of {partition}"),
-            Role::Follower(partition, 0) => write!(f, "follower of {partition}"),
-            Role::Follower(partition, _) => write!(f, "other follower of {partition}"),
-            Role::Controller => f.pad("controller"),
-        }
-    }
-}
-
 /// The value of a configuration setting. A scenario file may give it as a string, a number or a boolean.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Setting(pub String);
@@ -552,18 +469,6 @@ mod tests {
         assert_eq!(Span::parse("1d").unwrap().to_string(), "24h");
         assert_eq!(Jump::parse("-3650d").unwrap().to_string(), "-3650d");
         assert!(Jump::parse("3651d").unwrap_err().ends_with("at most 3650d"));
-    }
-
-    #[test]
-    fn roles_print_as_they_are_parsed() {
-        for text in ["broker-1", "zookeeper", "controller", "leader of a-b-0", "other follower of a-b-0"] {
-            assert_eq!(Role::parse(text).unwrap().to_string(), text);
-        }
-        let near = Role::parse("leadr of orders-0").unwrap_err();
-        assert!(near.contains("did you mean `leader of orders-0`?"), "{near}");
-        for bad in ["", "broker", "broker-", "leader of orders", "leader", "-1", "a b-1"] {
-            assert!(Role::parse(bad).is_err(), "{bad}");
-        }
     }
 
     #[test]

@@ -52,6 +52,32 @@ impl Runner<'_> {
         &self.world.kernel.machines[usize::from(node.0)]
     }
 
+    /// Lists the nodes of a rack or a list by name. Roles are resolved now, before a fault changes them. A rack does
+    /// not include a broker that has yet to be added.
+    pub fn each_node(&self, several: &Role) -> Result<Vec<Role>, Problem> {
+        let nodes = &self.world.nodes;
+        let by_name = |role: Role| match self.who(&role).map(|node| nodes.slot(node)) {
+            Some(slot)
+                if slot.life == 0
+                    && self.ready.names.added_brokers.iter().any(|it| *it.name == *slot.name) =>
+            {
+                None
+            }
+            Some(slot) => Some(Role::Node(slot.name.to_string())),
+            None => Some(role),
+        };
+        let mut each: Vec<Role> = Vec::new();
+        for role in self.ready.names.each_node(several)?.into_iter().filter_map(by_name) {
+            if !each.contains(&role) {
+                each.push(role);
+            }
+        }
+        match each.is_empty() {
+            true => Err(Problem::new(format!("`{several}` has no node at this moment"))),
+            false => Ok(each),
+        }
+    }
+
     /// Returns the node that currently has `role` (such as `leader of orders-0`), if any.
     pub fn who(&self, role: &Role) -> Option<NodeId> {
         self.look().find(role).ok()

@@ -45,6 +45,10 @@ pub struct Applications {
     pub joined: BTreeMap<NodeId, ConsumerGroupMetadata>,
     /// The transactional ids that the admin tool returned when a scenario step last listed the transactions.
     pub listed: Vec<TransactionListing>,
+    /// The producers whose current process has resumed a prepared transaction.
+    pub resumed: BTreeSet<NodeId>,
+    /// For each transactional id: the producer id and epoch of its prepared transaction, and its number in the ledger.
+    pub prepared: BTreeMap<std::sync::Arc<str>, ((i64, i16), usize)>,
 }
 
 impl Applications {

@@ -45,6 +45,8 @@ pub(in crate::scenario) struct InVain {
     /// Whether the scenario expects a call on a transactional producer to throw `IllegalStateException`. `None` until
     /// the answer is first needed.
     is_about_illegal_state: Option<bool>,
+    /// The steps that name several nodes, each with the number of its nodes.
+    several: Vec<(Path, usize)>,
 }
 
 /// A scenario step that was executed, but whose effect on the run has not been observed yet.
@@ -128,6 +130,22 @@ impl Miss {
 }
 
 impl InVain {
+    /// Records that the step at `path` stands for `count` steps. It has an effect if one of them has.
+    pub fn stands_for(&mut self, path: &Path, count: usize) {
+        self.several.push((path.clone(), count));
+    }
+
+    /// Keeps one miss for a step that had no effect on any of its nodes, and none for a step that had one.
+    fn combine_misses(&mut self) {
+        for (path, count) in std::mem::take(&mut self.several) {
+            let own: Vec<Miss> =
+                self.missed.extract_if(.., |miss| miss.path.segments() == path.segments()).collect();
+            if own.len() >= count {
+                self.missed.extend(own.into_iter().next());
+            }
+        }
+    }
+
     /// Called when the process of `node` is paused or dies. Determines whether the process has run since each scenario
     /// step that acted on it, because such a step has no effect otherwise. `with_memory` is true if the process died
     /// and lost its in-memory state, and false if it was only paused.
@@ -338,6 +356,7 @@ impl Runner<'_> {
         for trigger in std::mem::take(&mut self.triggers).all() {
             in_vain.missed.extend(self.never_fired(trigger));
         }
+        in_vain.combine_misses();
         let positions = &self.ready.parsed.positions;
         in_vain.missed.sort_by_key(|miss| positions.find(&miss.path).start);
         let missed = in_vain.missed.into_iter();

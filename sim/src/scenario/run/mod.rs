@@ -34,6 +34,7 @@ pub(crate) mod live;
 pub(crate) mod look;
 mod operate;
 mod outcome;
+pub(crate) mod own_applications;
 pub mod plan;
 mod quiet;
 pub(in crate::scenario) mod record_styles;
@@ -61,6 +62,8 @@ pub use result::{Aborted, RunResult, Unmet};
 
 use crate::checkers::Checks;
 use crate::kernel::host::follow;
+use crate::scenario::check::deployments::Deployments;
+use crate::scenario::check::several::one_for_each_node;
 use crate::scenario::condition::Condition;
 use crate::scenario::file::{Phases, Scenario, Ties};
 use crate::scenario::plan::plan;
@@ -108,6 +111,7 @@ pub(in crate::scenario) struct Runner<'a> {
     pub sends: Sends,
     pub traffic: Traffic,
     pub applications: Applications,
+    pub deployments: Deployments,
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
     /// The result of the most recent admin command.
     pub operator_result: Option<Result<(), OperatorError>>,
@@ -192,6 +196,7 @@ impl<'a> Runner<'a> {
             sends: Sends::default(),
             traffic: Traffic::default(),
             applications: Applications::default(),
+            deployments: Deployments::default(),
             message_rules: Vec::new(),
             operator_result: None,
             listed: Vec::new(),
@@ -246,6 +251,12 @@ impl<'a> Runner<'a> {
     /// - The step cannot be executed, and the run skips such steps, as runs of randomly generated scenarios do.
     /// - The step's condition is not met, and the runner is configured to continue anyway (see [`Self::not_met`]).
     fn attempt(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
+        if let Ok(Some(each)) = one_for_each_node(step, &|role| self.each_node(role)) {
+            if let Some(in_vain) = &mut self.in_vain {
+                in_vain.stands_for(&path, each.len());
+            }
+            return each.iter().try_for_each(|step| self.attempt(step, path.clone(), in_trigger));
+        }
         if let Step::MayMiss(step) = step {
             return self.attempt_may_miss(step, path, in_trigger);
         }
@@ -423,6 +434,9 @@ impl<'a> Runner<'a> {
         }
         operator_result.iter().for_each(|outcome| self.on_operator(outcome));
         self.advance_transforms();
+        if !self.world.kernel.network.idle.newly_dropped.is_empty() {
+            self.tell_dropped_connections();
+        }
         if self.quiet.as_mut().is_some_and(|before| before.has_changed(&self.world)) {
             self.quiet_since = now;
         }

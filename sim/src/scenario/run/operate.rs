@@ -118,7 +118,11 @@ impl Runner<'_> {
             (Ok(()), None) => return Ok(()),
             (Err(refused), None) => (was_refused(refused.name(self.era), &refused.message), Vec::new()),
             (Err(refused), Some(error)) if refused.newest_name() == error => {
-                self.heading(&format!("refused: {}: {}", refused.name(self.era), refused.message));
+                self.heading(&format!(
+                    "refused: {error_name}: {error_message}",
+                    error_name = refused.name(self.era),
+                    error_message = refused.message
+                ));
                 return Ok(());
             }
             (outcome, Some(error)) => {

@@ -2,22 +2,21 @@
 //! settings and start times.
 //!
 //! Node 0 is ZooKeeper. It is followed by the brokers in file order, the node that runs admin commands, the clients,
-//! and any KRaft controllers.
+//! any KRaft controllers, and the brokers that steps add.
 //!
 //! The broker that should become the controller starts first, so that it creates the `/controller` znode before the
 //! other brokers start. In a KRaft cluster whose nodes are both brokers and controllers, that broker wins the election
 //! because its election timeout expires first.
 
 use crate::disk::Journal;
+use crate::scenario::check::deployments::{client_node, client_settings};
 use crate::scenario::cluster::{Controllers, JournalWord};
 use crate::scenario::eras::{has_quorum, of_node};
 use crate::scenario::file::Scenario;
-use crate::scenario::names::ClientKind;
-use crate::scenario::settings::{BrokerConfigs, pairs};
+use crate::scenario::settings::BrokerConfigs;
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Setting, WrittenBack};
 use crate::world::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
-use kafka::config::{ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::metadata::features;
@@ -80,23 +79,7 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
     nodes.push(node("operator", NodeKind::Operator, OTHERS_START));
     for client in &ready.names.clients {
         let own = of_node(scenario, era, &client.name);
-        let mut settings = pairs(&client.spec.settings);
-        let is_in_group = client.spec.settings.get("group.id").is_some();
-        if is_in_group && client.spec.settings.get("client.id").is_none() {
-            // Use the client's name as its `client.id`. The group member id starts with the `client.id`, so it then
-            // contains that name.
-            settings.push(("client.id".to_owned(), client.name.clone()));
-        }
-        let kind = match client.kind {
-            ClientKind::Producer => NodeKind::Producer(ProducerConfig::new(&own, &settings).expect(CHECKED)),
-            ClientKind::Consumer => {
-                let mut config = ConsumerConfig::new(&own, &settings).expect(CHECKED);
-                if let Some(assignor) = &client.spec.assignor {
-                    config.group.assignors = vec![assignor.assignor()];
-                }
-                NodeKind::Consumer(config)
-            }
-        };
+        let kind = client_node(client, &own, &client_settings(client)).expect(CHECKED);
         nodes.push(node(&client.name, kind, OTHERS_START));
     }
     if has_quorum {
@@ -105,6 +88,11 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
             let config = configs.of(scenario, &of_node(scenario, era, name), name, id).expect(CHECKED);
             nodes.push(node(name, NodeKind::Controller(id, Box::new(config)), CONTROLLER_STARTS));
         }
+    }
+    for broker in &ready.names.added_brokers {
+        let own = of_node(scenario, era, &broker.name);
+        let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
+        nodes.push(node(&broker.name, NodeKind::Broker(Box::new(config)), Time::NEVER));
     }
     let network = &scenario.cluster.network;
     let default = NetworkSpec::default();

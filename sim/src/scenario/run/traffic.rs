@@ -121,6 +121,25 @@ impl Traffic {
     }
 }
 
+impl Source {
+    fn is_workload_of(&self, producer: NodeId) -> bool {
+        self.producer == producer && matches!(self.load, Load::Filler { steady: true, .. })
+    }
+}
+
+impl Traffic {
+    /// Returns whether a producer is sending background traffic.
+    pub fn has_workload(&self, producer: NodeId) -> bool {
+        self.sources.iter().any(|source| source.is_workload_of(producer))
+    }
+
+    /// Ends a producer's background traffic.
+    pub fn stop_workload(&mut self, producer: NodeId) {
+        self.sources.retain(|source| !source.is_workload_of(producer));
+        self.find_next();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

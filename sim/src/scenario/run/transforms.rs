@@ -1,5 +1,5 @@
-//! Simulates exactly-once consume-transform-produce applications. One transaction contains both the output records and
-//! the consumed offsets.
+//! Simulates consume-transform-produce applications. One transaction contains both the output records and the consumed
+//! offsets. For a producer without a `transactional.id`, see the module `without_transactions`.
 //!
 //! An instance of the application has one consumer and one producer. It follows Kafka's own example:
 //!
@@ -19,6 +19,8 @@
 //!
 //! The output record for the input value `m1` has the value `m1'`. If the simulator generated the input value, the
 //! output value is made of the input's partition and offset: `0#17'`.
+
+mod without_transactions;
 
 use super::Runner;
 use super::sends::Payload;
@@ -49,6 +51,8 @@ pub struct Transform {
     /// The partition or topic to which this consume-transform-produce application writes its output records.
     pub to: TopicPartition,
     stage: Stage,
+    guarantee: Guarantee,
+    output: without_transactions::Output,
     /// The result of the producer's transactional call, such as `commitTransaction`, that the application is waiting
     /// for. `None` until the call returns.
     told: Option<Result<(), ClientError>>,
@@ -99,15 +103,34 @@ enum Stage {
     Ended,
 }
 
+/// How an instance relates its offset commits to its output records, from the weakest way to the strongest.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Guarantee {
+    /// The consumer commits as its settings say, whether or not the output records are acknowledged.
+    Nothing,
+    /// The instance commits after the output records of a `poll` are acknowledged.
+    Flushes,
+    /// One transaction has both.
+    Transactions,
+}
+
 impl Transform {
     /// Creates an instance of a consume-transform-produce application that has not started yet.
-    pub fn new(consumer: NodeId, producer: NodeId, from: &str, to: TopicPartition) -> Transform {
+    pub fn new(
+        consumer: NodeId,
+        producer: NodeId,
+        from: &str,
+        to: TopicPartition,
+        guarantee: Guarantee,
+    ) -> Transform {
         Transform {
             consumer,
             producer,
             from: from.to_owned(),
             to,
             stage: Stage::Ended,
+            guarantee,
+            output: Default::default(),
             told: None,
             returned: Poll::default(),
             polls: VecDeque::new(),
@@ -118,6 +141,9 @@ impl Transform {
     /// application.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let reads = node == self.consumer && !matches!(self.stage, Stage::Inits | Stage::Ended);
+        if self.guarantee != Guarantee::Transactions {
+            self.track_output(node, delivery);
+        }
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } if reads => {
                 let records = batches.iter().flat_map(|batch| batch.records().map_while(Result::ok));
@@ -155,6 +181,19 @@ impl Transform {
 }
 
 impl Runner<'_> {
+    /// Returns whether a consumer belongs to a `transform` that uses transactions.
+    pub(in crate::scenario) fn has_transactional_transform(&self, consumer: NodeId) -> bool {
+        self.applications
+            .transforms
+            .iter()
+            .any(|it| it.consumer == consumer && it.guarantee == Guarantee::Transactions)
+    }
+
+    /// Returns whether a consumer belongs to a `transform` that has a transaction to finish.
+    pub(in crate::scenario) fn is_in_transaction(&self, consumer: NodeId) -> bool {
+        self.applications.transforms.iter().any(|it| it.consumer == consumer && !it.polls.is_empty())
+    }
+
     /// Starts or restarts each consume-transform-produce application that uses the given client (`of`) as its consumer
     /// or producer.
     pub(in crate::scenario) fn begin_transforms(&mut self, of: NodeId) {
@@ -165,6 +204,10 @@ impl Runner<'_> {
             }
             self.end_transform(index);
             if self.is_down(consumer) || self.is_down(producer) {
+                continue;
+            }
+            if self.applications.transforms[index].guarantee != Guarantee::Transactions {
+                self.begin_without_transactions(index);
                 continue;
             }
             // A producer can call `initTransactions` only once. Restart the producer if it has already made a
@@ -208,6 +251,10 @@ impl Runner<'_> {
             if stage != Stage::Ended && (self.is_down(consumer) || self.is_down(producer)) {
                 self.end_transform(index);
             }
+            if self.applications.transforms[index].guarantee != Guarantee::Transactions {
+                self.advance_without_transactions(index);
+                continue;
+            }
             let own = &mut self.applications.transforms[index];
             match (own.stage, own.told.take()) {
                 (Stage::Works, _) => self.send_results(index),
@@ -250,6 +297,9 @@ impl Runner<'_> {
     /// and start to process those records.
     fn take_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
+        if own.guarantee != Guarantee::Transactions {
+            return;
+        }
         let (consumer, to, stage, poll) =
             (own.consumer, own.to, own.stage, std::mem::take(&mut own.returned));
         if poll.results.is_empty() {

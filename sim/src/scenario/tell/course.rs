@@ -390,9 +390,32 @@ const CHAPTERS: &[Chapter] = &[
         ],
     },
     Chapter {
+        name: "operations",
+        about: "restarts, upgrades, deployments and changes to the cluster, and what they cost the clients",
+        order: &[
+            "rolling-upgrade",
+            "roll-without-waiting",
+            "restart-with-settings",
+            "consumer-deployment",
+            "rack-loss",
+            "replace-broker",
+            "wrong-cluster-id",
+            "idle-connection",
+        ],
+    },
+    Chapter {
         name: "patterns",
         about: "patterns that applications build on Kafka, and what the applications must handle themselves",
-        order: &["write-ahead-table", "retry-and-dead-letter", "delay-queue"],
+        order: &[
+            "write-ahead-table",
+            "retry-and-dead-letter",
+            "delay-queue",
+            "retry-in-place",
+            "poll-after-exception",
+            "at-least-once-transform",
+            "lag-never-zero",
+            "commit-from-new-process",
+        ],
     },
 ];
 

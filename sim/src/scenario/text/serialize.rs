@@ -9,7 +9,7 @@ use crate::scenario::condition::{Reading, ReadingInFull};
 use crate::scenario::file::{Broken, Verdict};
 use crate::scenario::step::{AcksWord, Sentence, StartWord};
 use crate::scenario::words::{Bandwidth, ByteSize, CpuTime};
-use crate::scenario::words::{Destination, Jump, Many, Partition, Role, Setting, Span, Table, WrittenBack};
+use crate::scenario::words::{Destination, Jump, Many, Partition, Setting, Span, Table, WrittenBack};
 use kafka::command::StartAt;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
@@ -25,7 +25,7 @@ macro_rules! as_printed {
     )*};
 }
 
-as_printed!(Span, Jump, Partition, Destination, Role, WrittenBack, ByteSize, Bandwidth, CpuTime);
+as_printed!(Span, Jump, Partition, Destination, WrittenBack, ByteSize, Bandwidth, CpuTime);
 
 impl Serialize for Setting {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -97,6 +97,10 @@ impl Source {
                 Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
                     .help("`trial replay`, `view`, `why` and `shrink` read session files"))
             }
+            // ISO 8859-1 is the standard encoding of Java's properties files.
+            Err(error) if kind == "properties" => {
+                Ok(Source::of(&name, &error.as_bytes().iter().copied().map(char::from).collect::<String>()))
+            }
             Err(error) => {
                 let offset = error.utf8_error().valid_up_to();
                 let bytes = error.into_bytes();
@@ -107,7 +111,7 @@ impl Source {
                 Err(Problem::new(format!(
                     "{file_name}:{line}:{column}: byte {offset} (0x{byte_value:02x}) is not valid UTF-8"
                 ))
-                .help(format!("a {kind} file is JSON, encoded in UTF-8 or UTF-16")))
+                .help(format!("a {kind} file must be encoded in UTF-8 or UTF-16")))
             }
         }
     }

@@ -290,7 +290,7 @@ impl Verb<Produce> for verb::Produce {
     fn act(produce: &Produce, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let node = run.client(at)?;
         let clients = run.ready.names.clients.iter();
-        let several = clients.filter(|client| client.name.starts_with("producer-")).count() > 1;
+        let several = clients.filter(|client| client.kind == ClientKind::Producer).count() > 1;
         run.heading(&produce.heading(several.then(|| run.world.nodes.name(node))));
         let (to, key) = (produce.to.0, produce.key.clone());
         let values: Vec<String> = produce.named().cloned().collect();
@@ -470,5 +470,34 @@ impl Verb<Role> for verb::Resend {
 
     fn needs(producer: &Role, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
         run.who(producer).map(Needs::Process)
+    }
+}
+
+impl Verb<Many<String>> for verb::StopWorkload {
+    fn check(by: &Many<String>, names: &Names, path: &Path) -> Result<(), Found> {
+        let mut producers = by.0.iter().enumerate();
+        producers.try_for_each(|(index, name)| {
+            names.declared(name, ClientKind::Producer, &path.index(index)).map(drop)
+        })
+    }
+
+    fn needs_time(_: &Many<String>) -> bool {
+        false
+    }
+
+    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+        let has_none =
+            |name: &&String| run.world.nodes.find(name).is_none_or(|node| !run.traffic.has_workload(node));
+        by.0.iter()
+            .find(has_none)
+            .map(|name| format!("{name} has no `workload` with `for` that is still sending"))
+    }
+
+    fn act(by: &Many<String>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
+        run.heading(&format!("stop the workload of {}", by.0.join(", ")));
+        by.0.iter()
+            .filter_map(|name| run.world.nodes.find(name))
+            .for_each(|node| run.traffic.stop_workload(node));
+        Ok(())
     }
 }

@@ -108,7 +108,11 @@ impl Verb<SetQuota> for verb::SetQuota {
             Some(value) => format!("set {name}={value}"),
             None => format!("remove {name}"),
         });
-        let text = format!("{} for {}", words.collect::<Vec<_>>().join(", "), step.whose());
+        let text = format!(
+            "{quota_changes} for {clients}",
+            quota_changes = words.collect::<Vec<_>>().join(", "),
+            clients = step.whose()
+        );
         let request = AlterClientQuotasRequest {
             client_id: step.client_id.as_deref().map(Into::into),
             settings: step

@@ -65,6 +65,9 @@ impl<'de> de::Deserialize<'de> for PowerOff {
                 let node = Role::parse(text).map_err(E::custom)?;
                 Ok(PowerOff { node, survives: SurvivesWord::Nothing })
             }
+            fn visit_seq<A: de::SeqAccess<'de>>(self, list: A) -> Result<PowerOff, A::Error> {
+                Ok(PowerOff { node: Role::read_list(list)?, survives: SurvivesWord::Nothing })
+            }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<PowerOff, A::Error> {
                 let full = PowerOffInFull::deserialize(de::value::MapAccessDeserializer::new(map))?;
                 Ok(PowerOff { node: full.node, survives: full.survives })

@@ -107,7 +107,7 @@ fn check_subscribers(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) 
     let non_subscriber =
         by.0.iter()
             .enumerate()
-            .find(|(_, name)| !is_producer(name) && !whole.subscribers.contains(name.as_str()));
+            .find(|(_, name)| !whole.names.is_producer(name) && !whole.subscribers.contains(name.as_str()));
     let Some((index, name)) = non_subscriber else { return Ok(()) };
     let problem = Problem::new(format!("{name} never subscribes to a topic, so it never joins a group"));
     let help = format!(
@@ -458,7 +458,7 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
     let verb = if *command == MemberCommand::Close { "close" } else { "unsubscribe" };
     run.heading(&format!("{verb} {}", by.0.join(", ")));
     for node in nodes {
-        if is_producer(run.world.nodes.name(node)) {
+        if run.ready.names.is_producer(run.world.nodes.name(node)) {
             run.world.command(node, Command::ShutDown);
             continue;
         }
@@ -468,15 +468,13 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
     Ok(())
 }
 
-fn is_producer(name: &str) -> bool {
-    ClientKind::of(name) == Some(ClientKind::Producer)
-}
-
 impl Verb<Many<String>> for verb::Close {
     fn check(by: &Many<String>, names: &Names, path: &Path) -> Result<(), Found> {
-        by.0.iter().enumerate().try_for_each(|(index, name)| match is_producer(name) {
-            true => names.declared(name, ClientKind::Producer, &path.index(index)).map(drop),
-            false => member(names, name, &path.index(index)),
+        by.0.iter().enumerate().try_for_each(|(index, name)| {
+            match names.is_producer(name) || ClientKind::of(name) == Some(ClientKind::Producer) {
+                true => names.declared(name, ClientKind::Producer, &path.index(index)).map(drop),
+                false => member(names, name, &path.index(index)),
+            }
         })
     }
 
@@ -486,7 +484,8 @@ impl Verb<Many<String>> for verb::Close {
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let is_out = |node: &NodeId| {
-            !is_producer(run.world.nodes.name(*node)) && !run.applications.subscribed.contains_key(node)
+            !run.ready.names.is_producer(run.world.nodes.name(*node))
+                && !run.applications.subscribed.contains_key(node)
         };
         idle(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
     }

@@ -10,6 +10,7 @@ use crate::scenario::source::{Found, Path};
 use crate::scenario::step::Step;
 use crate::scenario::text::strict::objects;
 use crate::scenario::words::{Many, Role, Span};
+use crate::trace::recorder::Voice;
 use crate::world::nodes::{ALL_CLIENTS, CLIENT_PREFIX};
 use kafka::ids::NodeId;
 use schemars::JsonSchema;
@@ -69,7 +70,23 @@ pub struct SlowLink {
     pub one_way: bool,
 }
 
-objects!(Cut, Link, Between, SlowLink);
+/// The argument of the scenario step `drop_idle`, which makes the network drop idle connections.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct DropIdle {
+    /// The nodes that open the connections.
+    pub from: Many<Role>,
+    /// The nodes that they connect to.
+    pub to: Many<Role>,
+    /// How long a connection may be idle.
+    pub after: Span,
+    /// Whether the next packet on a dropped connection is answered with a reset. By default it is lost silently.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reset: bool,
+}
+
+objects!(Cut, Link, Between, SlowLink, DropIdle);
 
 /// Checks that the cluster has every node that a network fault step names in its `from` and `to` keys.
 fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) -> Result<(), Found> {
@@ -129,6 +146,10 @@ fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
         Role::Node(name) if name == ALL_CLIENTS && nodes.all_clients.is_some() => {
             nodes.external().map(|node| Role::Node(nodes.name(node).to_owned())).collect()
         }
+        several if several.is_several() => match run.each_node(several) {
+            Ok(each) => each.iter().flat_map(|role| expand_role(run, role)).collect(),
+            Err(_) => vec![several.clone()],
+        },
         role => vec![role.clone()],
     }
 }
@@ -166,7 +187,7 @@ impl Verb<Cut> for verb::Cut {
         both_sides(names, &cut.from, &cut.to, path)?;
         // Reject a `cut` step between a node and itself, because a node can always reach itself.
         match (&cut.from.0[..], &cut.to.0[..]) {
-            ([node], [other]) if node == other => {
+            ([node], [other]) if node == other && !node.is_several() => {
                 let problem = Problem::new(format!("cannot cut the network link between {node} and itself"));
                 Err((path.key("to"), problem))
             }
@@ -199,7 +220,7 @@ impl Verb<Cut> for verb::Cut {
 /// Returns whether two lists of nodes from scenario steps might have a node in common. A role such as `leader of
 /// orders-0` is assumed to match any node, because its node is not known until the run.
 fn may_overlap(one: &Many<Role>, other: &Many<Role>) -> bool {
-    let is_role = |role: &Role| !matches!(role, Role::Node(_));
+    let is_role = |role: &Role| !matches!(role, Role::Node(_)) || role.is_several();
     one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))
 }
 
@@ -352,5 +373,41 @@ impl Verb<SlowLink> for verb::SlowLink {
 
     fn needs(link: &SlowLink, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
         Some(Needs::links(links(run, &link.from, &link.to, !link.one_way)))
+    }
+}
+
+impl Verb<DropIdle> for verb::DropIdle {
+    fn check(link: &DropIdle, names: &Names, path: &Path) -> Result<(), Found> {
+        if link.after.0.millis() == 0 {
+            return Err((path.key("after"), Problem::new("`after` must be at least 1ms")));
+        }
+        both_sides(names, &link.from, &link.to, path)
+    }
+
+    fn act(link: &DropIdle, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let Sides { from, to, pairs } = sides(run, &link.from, &link.to, at)?;
+        run.heading(&format!("the link {from} → {to} drops connections that are idle for {}", link.after));
+        for (opener, acceptor) in pairs {
+            run.world.drop_idle_connections(opener, acceptor, link.after.0, link.reset);
+        }
+        Ok(())
+    }
+
+    fn needs(link: &DropIdle, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        Some(Needs::links(links(run, &link.from, &link.to, true)))
+    }
+}
+
+impl Runner<'_> {
+    /// Adds a line to the story for each dropped connection that a node has just tried to use.
+    #[cold]
+    pub(in crate::scenario) fn tell_dropped_connections(&mut self) {
+        for (opener, acceptor) in std::mem::take(&mut self.world.kernel.network.idle.newly_dropped) {
+            let (opener, acceptor) = (self.world.nodes.name(opener), self.world.nodes.name(acceptor));
+            let text = format!(
+                "The link has dropped the idle connection from {opener} to {acceptor}, without telling either."
+            );
+            self.world.recorder.say(Voice::Says, &text);
+        }
     }
 }

@@ -159,8 +159,8 @@ impl Messages {
         };
         let mut heading = format!("{hold_delay_or_drop} {messages} from {sender} to {receiver}");
         heading.extend(self.count.map(|count| match count {
-            1 => ", only the first message".to_owned(),
-            _ => format!(", only the first {count} messages"),
+            1 => " (affects one message)".to_owned(),
+            _ => format!(" (affects {count} messages)"),
         }));
         heading.extend(self.name.as_ref().map(|step_name| format!(" (step name: {step_name})")));
         run.heading(&heading);

@@ -8,6 +8,7 @@
 //! 3. Define the step's argument type in the same file as the `impl`, or reuse the type of another verb.
 
 pub(in crate::scenario) mod admin;
+mod application_options;
 pub(in crate::scenario) mod applications;
 pub(in crate::scenario) mod author;
 mod capacity;
@@ -17,11 +18,14 @@ pub(in crate::scenario) mod groups;
 pub(in crate::scenario) mod links;
 mod log_dirs;
 pub(in crate::scenario) mod machines;
+mod membership;
 pub(in crate::scenario) mod messages;
 pub(in crate::scenario) mod operators;
+mod prepared_transactions;
 mod processes;
 pub(in crate::scenario) mod quorum;
 mod records;
+mod restarts;
 mod skip;
 mod throttles;
 pub(in crate::scenario) mod time;
@@ -45,9 +49,9 @@ use std::borrow::Cow;
 
 // The argument types of the scenario steps.
 pub use {
-    admin::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*, links::*, log_dirs::*,
-    machines::*, messages::*, operators::*, quorum::*, records::*, skip::*, throttles::*, time::*,
-    transactions::*,
+    admin::*, application_options::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*,
+    links::*, log_dirs::*, machines::*, membership::*, messages::*, operators::*, quorum::*, records::*,
+    restarts::*, skip::*, throttles::*, time::*, transactions::*,
 };
 
 /// The kind of action that a scenario step performs.
@@ -340,6 +344,16 @@ macro_rules! verbs {
     };
 }
 
+impl AddedStep {
+    /// Returns whether the step advances virtual time until its work is done.
+    pub(in crate::scenario) fn waits(&self) -> bool {
+        matches!(
+            self,
+            AddedStep::RollingRestart(_) | AddedStep::DrainBroker(_) | AddedStep::PrepareTransaction(_)
+        )
+    }
+}
+
 impl JsonSchema for Step {
     fn schema_name() -> Cow<'static, str> {
         StepInFile::schema_name()
@@ -394,9 +408,10 @@ verbs! {
     /// A producer's application resends every record that has been neither acknowledged nor reported as failed. Takes
     /// the producer name.
     Resend(Role) = "resend", Application;
-    /// Starts an exactly-once application that reads one topic (`from`) and writes to another (`to`). Offsets and
-    /// output records are committed in one transaction. Each instance of the application is one entry in `by`, a map
-    /// from consumer name to transactional producer name.
+    /// Starts an application that reads one topic (`from`) and writes to another (`to`). Each instance is one entry in
+    /// `by`, a map from consumer name to producer name. A transactional producer commits offsets and output records in
+    /// one transaction. Any other producer is flushed before each commit, unless the consumer has auto-commit or
+    /// `commits`.
     Transform(Transform) = "transform", Application;
     /// Transactional producers call `initTransactions`, which fences earlier producers with the same
     /// `transactional.id`. Takes one or more producer names.
@@ -554,5 +569,33 @@ verbs! {
         /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
         /// the step is the same as `run_for`.
         Skip(Skip) = "skip", Time;
+        /// Starts a `node` that is down with another `release` or other `settings`. A setting with the value `null`
+        /// returns to its default. The node keeps both through later restarts.
+        RestartWith(RestartWith) = "restart_with", Fault;
+        /// Stops and restarts nodes cleanly, one at a time, and the active controller last. `of` is `brokers`,
+        /// `controllers`, `consumers`, a rack or a list. The step waits until each node has caught up, or for the fixed
+        /// time `wait`. With `release` or `settings`, it is an upgrade or a deployment.
+        RollingRestart(RollingRestart) = "rolling_restart", Operator;
+        /// Starts a new broker with an empty disk. Takes its `name`, and optionally its `release`, its `settings` and
+        /// `wrong_cluster_id`. Kafka moves no replicas to it.
+        AddBroker(AddBroker) = "add_broker", Fault;
+        /// Reassigns all replicas of a broker to the other brokers, and waits until they have moved. Takes the broker.
+        DrainBroker(Role) = "drain_broker", Operator;
+        /// Removes the registration of a broker, as `kafka-cluster.sh unregister` does. Takes the broker. KRaft only.
+        UnregisterBroker(Role) = "unregister_broker", Operator;
+        /// Makes the network drop the connections `from` some nodes `to` others `after` they have been idle for a
+        /// time, as a load balancer does. This lasts until the run ends.
+        DropIdle(DropIdle) = "drop_idle", Fault;
+        /// Ends the `workload` steps of producers before their time is over. Takes one or more producer names.
+        StopWorkload(Many<String>) = "stop_workload", Application;
+        /// Changes the application of the consumers in `by`: a varying processing time, records that throw, what it
+        /// does after an exception, and whether it commits the offset after its last record.
+        Application(Application) = "application", Application;
+        /// A transactional producer flushes, and stores its producer id and epoch outside its process, as Flink does
+        /// in a checkpoint. Takes the producer name.
+        PrepareTransaction(String) = "prepare_transaction", Operator;
+        /// A new producer commits the transaction that was prepared with its `transactional.id`, without
+        /// `initTransactions`, as Flink does after a failover. Takes the producer name.
+        CommitPrepared(String) = "commit_prepared", Application;
     }
 }

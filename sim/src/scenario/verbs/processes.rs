@@ -43,10 +43,18 @@ impl Verb<Role> for verb::Restart {
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.process_in(whom, &[Status::Down], &at.argument)?;
         run.heading(&format!("restart {node_name}"));
-        run.supervise_restart(node);
-        run.world.restart(node);
-        run.subscribe_again(node);
+        run.start_again(node);
         Ok(())
+    }
+}
+
+impl Runner<'_> {
+    /// Starts a process that is down, and its application.
+    pub(super) fn start_again(&mut self, node: NodeId) {
+        self.applications.resumed.remove(&node);
+        self.supervise_restart(node);
+        self.world.restart(node);
+        self.subscribe_again(node);
     }
 }
 

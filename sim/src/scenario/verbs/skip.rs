@@ -35,7 +35,7 @@ fn is_empty(roles: &Many<Role>) -> bool {
     roles.0.is_empty()
 }
 
-/// The form of a `skip` step that can name clients.
+/// The long form of the step `skip`, which runs a served cluster ahead of real time. It can also name real clients.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct SkipObject {

@@ -7,6 +7,7 @@ use crate::scenario::check::members::member;
 use crate::scenario::check::mentions::{destination, partition_at, topic};
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::Problem;
+use crate::scenario::run::transforms::Guarantee;
 use crate::scenario::run::{At, Needs, Runner, Stop, transforms};
 use crate::scenario::source::{Found, Path, Segment};
 use crate::scenario::step::Step;
@@ -180,6 +181,12 @@ fn call(
     at: &At<'_>,
 ) -> Result<(), Stop> {
     let nodes = run.running(&by.0, &at.argument)?;
+    if *command == TransactionCommand::Begin
+        && nodes.iter().any(|node| run.applications.resumed.contains(node))
+    {
+        let problem = Problem::new("after `commit_prepared`, a producer does not know its sequence numbers");
+        return Err(Stop::Bad((at.argument.clone(), problem.help("`kill`, `restart` and `init` it first"))));
+    }
     run.heading(&format!("{} {}", by.0.join(", "), if nodes.len() == 1 { one } else { several }));
     for node in nodes {
         run.sends.calls.made(node, command.call());
@@ -321,6 +328,21 @@ impl Verb<SendOffsets> for verb::SendOffsets {
     }
 }
 
+fn has_auto_commit(names: &Names, consumer: &str) -> bool {
+    let setting = names.client(consumer).and_then(|client| client.spec.settings.get("enable.auto.commit"));
+    setting.is_none_or(|Setting(value)| !value.trim().eq_ignore_ascii_case("false"))
+}
+
+/// Returns how an instance of a `transform` relates its commits to its output records.
+fn guarantee(names: &Names, consumer: &str, producer: &str) -> Guarantee {
+    let has_commits = names.client(consumer).is_some_and(|client| client.spec.commits.is_some());
+    match is_transactional(names, producer) {
+        true => Guarantee::Transactions,
+        false if has_commits || has_auto_commit(names, consumer) => Guarantee::Nothing,
+        false => Guarantee::Flushes,
+    }
+}
+
 impl Verb<Transform> for verb::Transform {
     fn names(_: &Transform, names: &mut Names, _: &Path) -> Result<(), Found> {
         names.has_results = true;
@@ -339,7 +361,7 @@ impl Verb<Transform> for verb::Transform {
         }
         for (consumer, producer) in &transform.by.0 {
             member(names, consumer, &by.name(consumer))?;
-            transactional(names, producer, &by.key(consumer))?;
+            names.declared(producer, ClientKind::Producer, &by.key(consumer))?;
             if transform.by.0.iter().any(|(other, same)| other != consumer && same == producer) {
                 let problem =
                     Problem::new(format!("{producer} is paired with two consumers in this `transform` step"));
@@ -350,9 +372,13 @@ impl Verb<Transform> for verb::Transform {
                     ),
                 ));
             }
-            let client = names.clients.iter().find(|client| client.name == *consumer);
-            let commits = client.and_then(|client| client.spec.settings.get("enable.auto.commit"));
-            if commits.is_none_or(|Setting(value)| !value.trim().eq_ignore_ascii_case("false")) {
+            let has_threads = names.client(consumer).is_some_and(|client| client.spec.threads > Some(0));
+            if has_threads && guarantee(names, consumer, producer) == Guarantee::Flushes {
+                let problem =
+                    Problem::new(format!("{consumer} has `threads`, so it cannot flush before it commits"));
+                return Err((by.name(consumer), problem.help("give it `commits`, or remove `threads`")));
+            }
+            if is_transactional(names, producer) && has_auto_commit(names, consumer) {
                 let problem =
                     Problem::new(format!("{consumer} would auto-commit offsets outside the transaction"));
                 return Err((
@@ -382,11 +408,31 @@ impl Verb<Transform> for verb::Transform {
             .collect();
         let (input_topic, output_topic, consumer_producer_pairs) =
             (&transform.from, transform.to, instances.join(", "));
+        let guarantees: Vec<Guarantee> = transform
+            .by
+            .0
+            .iter()
+            .map(|(consumer, producer)| guarantee(&run.ready.names, consumer, producer))
+            .collect();
+        let how = match guarantees.iter().min() {
+            Some(Guarantee::Transactions) => "exactly once",
+            Some(Guarantee::Flushes) => "at least once",
+            _ => "without a flush before commits",
+        };
         run.heading(&format!(
-            "transform {input_topic} into {output_topic}, exactly once: {consumer_producer_pairs}"
+            "transform {input_topic} into {output_topic}, {how}: {consumer_producer_pairs}"
         ));
-        for pair in nodes.chunks_exact(2) {
-            let one = transforms::Transform::new(pair[0], pair[1], input_topic, output_topic.0);
+        for (pair, guarantee) in nodes.chunks_exact(2).zip(guarantees) {
+            let options = run.options_of(pair[0]);
+            if guarantee == Guarantee::Transactions
+                && (!options.throws_on.is_empty() || options.throws_every.is_some())
+            {
+                let problem = Problem::new(
+                    "Trial cannot inject processing exceptions into a transactional `transform`",
+                );
+                return Err(Stop::Bad((at.argument.clone(), problem)));
+            }
+            let one = transforms::Transform::new(pair[0], pair[1], input_topic, output_topic.0, guarantee);
             run.applications
                 .transforms
                 .retain(|other| other.consumer != one.consumer && other.producer != one.producer);

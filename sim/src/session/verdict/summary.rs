@@ -71,7 +71,10 @@ fn lost_records(all: &Records) -> Vec<String> {
         let named = run.iter().filter_map(|lost| lost.id.as_deref());
         match named.clone().count() {
             0 => format!("{topic}-{partition} {place}: {cause}"),
-            count => format!("{topic}-{partition} {place} ({}): {cause}", ids(named, count as u64)),
+            count => format!(
+                "{topic}-{partition} {place} ({record_ids}): {cause}",
+                record_ids = ids(named, count as u64)
+            ),
         }
     };
     [heading].into_iter().chain(shortened(runs.clone().map(line), runs.count())).collect()
@@ -122,7 +125,7 @@ fn application_notes(application: &Application) -> Vec<String> {
             application.expired_count,
         ),
         (
-            "not processed although a group has committed past them (name your `group` in the report)",
+            "not processed although a group has committed past them (add `group` to your POST /report to check that group)",
             &application.undecided,
             application.undecided_count,
         ),
@@ -136,7 +139,11 @@ fn application_notes(application: &Application) -> Vec<String> {
         ),
     ];
     let line = |(what, list, count): (&str, &Vec<Box<str>>, u64)| {
-        format!("{} {what}: {}", records(count), ids(list.iter().map(|id| &**id), count))
+        format!(
+            "{record_count} {what}: {record_ids}",
+            record_count = records(count),
+            record_ids = ids(list.iter().map(|id| &**id), count)
+        )
     };
     notes.into_iter().filter(|(.., count)| *count > 0).map(line).collect()
 }
@@ -151,11 +158,11 @@ fn skipped(all: &Records) -> Vec<String> {
     );
     let lines = all.skipped.iter().map(|one| {
         format!(
-            "group {}: {}-{} {}",
-            one.group,
-            one.topic,
-            one.partition,
-            offset_range(one.first_offset, one.last_offset)
+            "group {group}: {topic}-{partition} {skipped_offsets}",
+            group = one.group,
+            topic = one.topic,
+            partition = one.partition,
+            skipped_offsets = offset_range(one.first_offset, one.last_offset)
         )
     });
     [heading].into_iter().chain(shortened(lines, all.skipped.len())).collect()
@@ -176,7 +183,11 @@ fn totals(verdict: &Verdict) -> String {
         parts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
     let mut line = match all.acknowledged {
         0 => "no record was acknowledged".to_owned(),
-        count => format!("{} acknowledged: {}", records(count), parts.join(", ")),
+        count => format!(
+            "{record_count} acknowledged: {outcomes}",
+            record_count = records(count),
+            outcomes = parts.join(", ")
+        ),
     };
     if all.sent_without_acks > 0 {
         line += &format!("; {} sent with acks=0 and not traced", records(all.sent_without_acks));

@@ -276,7 +276,7 @@ pub(super) fn shortened(text: &str, most: usize) -> String {
     harmless(&abbreviated(text, most)).into_owned()
 }
 
-/// Returns whether a field of an event is small enough to be stored with the event's line.
+/// Returns whether a field of an event is small enough to be kept with the text that describes the event.
 fn is_small(value: &Value) -> bool {
     match value {
         Value::Text(text) => text.len() <= 256,

@@ -106,6 +106,14 @@ pub(in crate::broker) struct KRaftControl {
 }
 
 impl KRaftControl {
+    pub(in crate::broker) fn has_wrong_cluster_id(&self) -> bool {
+        self.raft.has_wrong_cluster_id
+    }
+
+    pub(in crate::broker) fn use_wrong_cluster_id(&mut self) {
+        self.raft.has_wrong_cluster_id = true;
+    }
+
     /// Creates the control plane of a broker that has not started.
     pub(in crate::broker) fn new(
         config: &Arc<BrokerConfig>,
@@ -591,6 +599,9 @@ impl KRaftControl {
             has_read = true;
             if let Some(controller) = &mut self.controller {
                 controller.on_event(&event, &mut self.raft, env);
+                if controller.has_unsupported_version {
+                    return env.push(Effect::Exit(ExitReason::QuorumFailed));
+                }
             }
             match event {
                 RaftEvent::Committed(batch) => {
@@ -611,6 +622,9 @@ impl KRaftControl {
                 RaftEvent::Failed(_) if !self.raft.ends_process() => {}
                 RaftEvent::Failed(_) => return env.push(Effect::Exit(ExitReason::QuorumFailed)),
             }
+        }
+        if let Some(controller) = &mut self.controller {
+            controller.register(&mut self.raft, env);
         }
         if self.lifecycle.phase > Phase::Starting && !self.is_closing() {
             self.publish(false, data, env);

@@ -287,6 +287,8 @@ impl KRaftControl {
         };
         data.replicas.broker_epochs =
             self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect();
+        let stopping = unfenced.clone().filter(|(_, broker)| broker.in_controlled_shutdown);
+        data.replicas.stopping_brokers = stopping.map(|(id, _)| *id).collect();
         let gone = removed.iter().map(|partition| LeaderAndIsrPartition {
             partition: *partition,
             controller_epoch: self.obeyed_controller(),

@@ -241,8 +241,8 @@ impl Row {
 /// Formats the table that compares runs with different settings. Below the table, explains its columns and lists the
 /// scenario's expectations that some runs did not meet.
 pub fn text(rows: &[Row]) -> String {
-    let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
-    let text = sheet::text(&names, &rows.iter().map(Row::line).collect::<Vec<_>>());
+    let (names, lines) = lines_of(rows);
+    let text = sheet::text(&names, &lines);
     let missed = rows.iter().filter_map(|row| {
         let missed = &row.came.as_ref()?.missed[..];
         (!missed.is_empty()).then_some((&row.given[..], String::new(), missed))
@@ -252,8 +252,13 @@ pub fn text(rows: &[Row]) -> String {
 
 /// Returns the table that [`text`] formats, without a limit on its width.
 pub(crate) fn sheet_of(rows: &[Row]) -> Sheet {
-    let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
-    Sheet::new(&names, &rows.iter().map(Row::line).collect::<Vec<_>>())
+    let (names, lines) = lines_of(rows);
+    Sheet::new(&names, &lines)
+}
+
+/// Returns the names of the varied settings, and the lines of the table.
+fn lines_of(rows: &[Row]) -> (Vec<String>, Vec<Line>) {
+    (rows.first().map_or(Vec::new(), |row| names(&row.given)), rows.iter().map(Row::line).collect())
 }
 
 /// Formats a report of the scenario file's expectations that some runs did not meet. Each item of `runs` describes one

@@ -224,8 +224,14 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
 
 /// Returns the table that [`text`] formats, without a limit on its width.
 pub(crate) fn sheet_of_seeds(spreads: &[Spread]) -> sheet::Sheet {
+    let (names, lines) = lines_of(spreads);
+    sheet::Sheet::new(&names, &lines)
+}
+
+/// Returns the names of the varied settings, and the lines of the table.
+fn lines_of(spreads: &[Spread]) -> (Vec<String>, Vec<Line>) {
     let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
-    sheet::Sheet::new(&names, &spreads.iter().flat_map(Spread::lines).collect::<Vec<_>>())
+    (names, spreads.iter().flat_map(Spread::lines).collect())
 }
 
 /// Returns a heading and one row for each run, with all figures under their JSON keys. A cell is empty if there was
@@ -253,8 +259,7 @@ pub(crate) fn each_run(spreads: &[Spread]) -> Vec<Vec<String>> {
 /// Formats the table that compares settings over many seeds. Below the table, explains its columns and lists the
 /// scenario's expectations that some runs did not meet.
 pub fn text(spreads: &[Spread]) -> String {
-    let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
-    let lines: Vec<Line> = spreads.iter().flat_map(Spread::lines).collect();
+    let (names, lines) = lines_of(spreads);
     let missed = spreads.iter().filter_map(|spread| {
         let (count, first) = spread.missed();
         let Sample { seed, missed, .. } = first?;

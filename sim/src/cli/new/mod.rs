@@ -1,12 +1,20 @@
 //! `trial new`: writes a scenario file from a template, and the JSON Schema for editors if it does not exist yet.
 
+mod description;
+mod import;
+mod incident;
+mod topics;
+
 use super::Outcome;
-use super::incident::{Incident, text};
 use super::out::Out;
 use crate::explore::found::{is_stream, write_whole};
 use crate::scenario::file::schema;
 use crate::scenario::problem::Problem;
+use crate::trace::layout::{page, wrapped};
 use clap::Args;
+use description::{Description, Options};
+pub(super) use incident::random_keys;
+use incident::{Incident, text};
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
@@ -14,27 +22,29 @@ use std::path::{Component, Path, PathBuf};
 /// that editors can load it without network access.
 pub const SCHEMA: &str = "scenario.schema.json";
 
-/// Create a scenario file from a template.
+/// Create a scenario file with your cluster and a common incident.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial new my-failover && trial run my-failover
   trial new incidents/friday --brokers 5 --incident rolling-restart
+  trial new prod --era 3.7 --brokers 6 --racks 3 --partitions 200 --consumers 4
   trial new outage --incident power-failure
 
-The new scenario file is ready to run. It simulates Kafka 4.4 and 3.9, each with its default settings. Edit the \
-file to describe your cluster and your incident. `trial help verbs`, `trial help conditions` and \
-`trial help settings` list what it can contain.
+The new scenario file is ready to run, and `trial report` takes it. Without --era it simulates Kafka 4.4 with KRaft \
+and 3.9 with ZooKeeper. `trial help verbs`, `trial help conditions` and `trial help settings` list what the file can \
+contain.
+From your own files, only the settings that Trial simulates are copied, so no password is. The others are listed by \
+name. Options on the command line take precedence over the files.
 `trial new` also writes the JSON Schema scenario.schema.json, unless that file exists. Editors use the schema for \
 completion and validation. `trial schema` prints it.")]
 pub struct New {
     /// The file to create, with or without `.json`. Missing directories are created.
     pub name: PathBuf,
-    /// The number of brokers.
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(3..=50))]
-    pub brokers: u32,
     /// The incident to simulate.
     #[arg(long, value_enum, default_value = "broker-killed")]
     pub incident: Incident,
+    #[command(flatten)]
+    cluster: Options,
 }
 
 /// Quotes a name for a shell, if it needs quoting.
@@ -70,7 +80,10 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
         return Err(Problem::new(format!("{file} already exists")));
     }
     let (schema_file, schema_name) = schema_for(&path);
-    let text = text(arguments.incident, arguments.brokers, &schema_name)?;
+    let description = Description::of(&arguments.cluster, arguments.incident)?;
+    let text = crate::jobs::with_spinner("running the new scenario", || {
+        text(arguments.incident, &description, &schema_name)
+    })?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
         std::fs::create_dir_all(directory).map_err(|error| {
             let why = match error.kind() {
@@ -89,6 +102,12 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     // Never overwrite an existing schema file, even if it is from another version: it belongs to the user.
     if !schema_file.exists() {
         write_whole(&schema_file, &schema())?;
+    }
+    for note in &description.notes {
+        out.error(&format!("note: {}\n", wrapped(note, page() - 6).join("\n      ")));
+    }
+    if description.is_given {
+        wrapped(&description.in_words(), page()).iter().for_each(|line| out.line(line));
     }
     let quoted_file = quoted(&file.to_string());
     out.line(&format!(

@@ -3,20 +3,21 @@
 //! A template has no expected results (`verdicts`). The generated scenario is run, and its actual results are written
 //! into the file as the expected ones.
 
+use super::description::{ControlPlane, Description};
 use crate::scenario::file::{Batches, Scenario, Verdict};
 use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
+use crate::scenario::run::own_applications::longest;
 use crate::scenario::run::run;
 use crate::scenario::source::Source;
+use crate::scenario::step::Workload;
 use crate::scenario::validate::validate;
-use crate::scenario::words::Table;
+use crate::scenario::words::{Span, Table};
 use crate::scenario::write::write;
 use clap::ValueEnum;
+use kafka::era::Era;
+use kafka::time::Micros;
 use serde_json::{Value, json};
-
-/// The Kafka releases in which `trial new` runs a new scenario. The results are written into the scenario file as its
-/// expected results (`verdicts`).
-const ERAS: [&str; 2] = ["4.4", "3.9"];
 
 /// The incident that a new scenario simulates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
@@ -37,20 +38,22 @@ pub enum Incident {
     SlowConsumer,
     /// A consumer is killed, and another member of its group takes over.
     ConsumerKilled,
+    /// All brokers of one rack lose power.
+    RackFailure,
 }
 
 /// Returns the text of a new scenario file. Its expected results (`verdicts`) are the results of running it.
 ///
 /// # Errors
 /// If the scenario cannot be run.
-pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Problem> {
+pub(super) fn text(incident: Incident, description: &Description, schema: &str) -> Result<String, Problem> {
     let mut value = match incident {
-        Incident::BrokerKilled => leader_killed(brokers),
-        _ => with_traffic(incident, brokers),
+        Incident::BrokerKilled if !description.is_given => leader_killed(description.racks.len()),
+        _ => with_traffic(incident, description)?,
     };
     value["$schema"] = schema.into();
-    value["verdicts"] =
-        ERAS.iter().map(|era| ((*era).to_owned(), json!("holds"))).collect::<serde_json::Map<_, _>>().into();
+    let verdicts = description.eras.iter().map(|era| (era.to_string(), json!("holds")));
+    value["verdicts"] = verdicts.collect::<serde_json::Map<_, _>>().into();
     let source = Source::of("the new scenario", &value.to_string());
     let ready = validate(parse(source)?, None, &[])?;
     let mut scenario = Scenario::clone(ready.scenario());
@@ -59,10 +62,14 @@ pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Pr
         let result = run(&ready, era, 0, false)?;
         if let Some(unmet) = &result.unmet {
             return Err(Problem::new(format!(
-                "the new scenario cannot run to its end in Kafka {era}: {unmet}"
-            )));
+                "the new scenario cannot run to its end in Kafka {era}: {}",
+                unmet.what
+            ))
+            .help("if the traffic ended early, lower --rate or --record-size"));
         }
-        verdicts.push((era.release.line(), counted(result.verdict)));
+        let line = era.release.line();
+        let is_last_of_line = Era::parse(&line).is_ok_and(|last| last.release == era.release);
+        verdicts.push((if is_last_of_line { line } else { era.to_string() }, counted(result.verdict)));
     }
     scenario.verdicts = Table(verdicts);
     scenario.schema = Some(schema.to_owned());
@@ -77,7 +84,7 @@ fn counted(verdict: Verdict) -> Verdict {
 }
 
 /// Returns the scenario template in which one record is produced and the partition's leader then fails.
-fn leader_killed(brokers: u32) -> Value {
+fn leader_killed(brokers: usize) -> Value {
     json!({
         "title": "An acknowledged record survives the failure of its leader",
         "lesson": "Describe the lesson of this scenario in one sentence.",
@@ -107,31 +114,66 @@ fn leader_killed(brokers: u32) -> Value {
 
 /// Returns the `trial new` scenario for an incident, such as a killed controller. Records are produced at a steady rate
 /// during the incident.
-fn with_traffic(incident: Incident, brokers: u32) -> Value {
-    let all: Vec<String> = (0..brokers).map(|id| format!("broker-{id}")).collect();
+fn with_traffic(incident: Incident, description: &Description) -> Result<Value, Problem> {
+    let mut cluster = description.cluster.clone();
+    // Unless the user has chosen, a controller that is killed is also a broker, as it is in a ZooKeeper cluster.
+    if incident == Incident::ControllerKilled && description.control_plane.is_none() {
+        cluster["controllers"] = json!("combined");
+    }
+    let (title, incident) = steps_of(incident, description)?;
+    let keys = description.is_given.then(|| random_keys("producer-1"));
+    let start = [json!({ "workload": workload(description) }), json!({ "run_for": "10s" })];
+    let end = [json!({ "stop_workload": "producer-1" }), json!({ "run_for": "10s" })];
+    let Value::Array(incident) = incident else { unreachable!("the steps of a template are a JSON array") };
+    let steps: Vec<Value> = keys.into_iter().chain(start).chain(incident).chain(end).collect();
+    Ok(json!({ "title": title, "cluster": cluster, "steps": steps }))
+}
+
+/// Returns the step that gives a producer's records random keys. Without keys, the producer stays on one partition for
+/// seconds, and an incident often misses it.
+pub(in crate::cli) fn random_keys(producer: &str) -> Value {
+    json!({ "records": { "by": producer, "keys": { "count": 100_000 } } })
+}
+
+/// Returns traffic that lasts for an hour, or as long as the limits of a step allow. A later step stops it.
+fn workload(description: &Description) -> Workload {
+    let (rate, size) = description.traffic;
+    let every = Span(Micros(1_000_000 / rate));
+    let workload = json!({ "by": "producer-1", "to": description.busy_topics, "every": every, "size": size });
+    let workload: Workload = serde_json::from_value(workload).expect("the template is a valid workload");
+    let seconds = (longest(&workload, 1).0 / 1_000_000).clamp(1, 3600);
+    Workload { during: Some(Span(Micros(seconds * 1_000_000))), ..workload }
+}
+
+/// Returns the title and the steps of an incident.
+fn steps_of(incident: Incident, description: &Description) -> Result<(&'static str, Value), Problem> {
+    let all: Vec<String> = (0..description.racks.len()).map(|id| format!("broker-{id}")).collect();
     let (first, others) = all.split_first().expect("a cluster has at least one broker");
-    let (title, steps) = match incident {
-        Incident::BrokerKilled | Incident::ControllerKilled => (
-            "The controller is killed while records are produced",
-            json!([{ "kill": "controller" }, { "run_for": "30s" }, { "restart": first }, { "run_for": "20s" }]),
-        ),
-        Incident::RollingRestart => {
-            let each = |broker: &String| {
-                [
-                    json!({ "shutdown": broker }),
-                    json!({ "run_for": "5s" }),
-                    json!({ "restart": broker }),
-                    json!({ "run_for": "15s" }),
-                ]
-            };
-            ("A rolling restart while records are produced", all.iter().flat_map(each).collect())
+    let outage = |verb: &str, nodes: Value, down_for: &str| json!([{ verb: nodes }, { "run_for": down_for }, { "restart": nodes }, { "run_for": "20s" }]);
+    Ok(match incident {
+        Incident::BrokerKilled => {
+            ("A broker is killed while records are produced", outage("kill", json!(first), "30s"))
         }
-        Incident::PowerFailure => {
-            let off = all.iter().map(|broker| json!({ "power_off": broker }));
-            let on = all.iter().map(|broker| json!({ "restart": broker }));
-            let steps =
-                off.chain([json!({ "run_for": "30s" })]).chain(on).chain([json!({ "run_for": "30s" })]);
-            ("All brokers lose power at once", steps.collect())
+        Incident::ControllerKilled => (
+            "The controller is killed while records are produced",
+            match description.control_plane {
+                Some(ControlPlane::Kraft) => json!([{ "kill": "controller" }, { "run_for": "30s" }]),
+                _ => {
+                    json!([{ "kill": "controller" }, { "run_for": "30s" }, { "restart": first }, { "run_for": "20s" }])
+                }
+            },
+        ),
+        Incident::RollingRestart => (
+            "A rolling restart while records are produced",
+            json!([{ "rolling_restart": { "of": "brokers" } }]),
+        ),
+        Incident::PowerFailure => ("All brokers lose power at once", outage("power_off", json!(all), "30s")),
+        Incident::RackFailure => {
+            let rack = description.racks.iter().flatten().next().ok_or_else(|| {
+                Problem::new("no broker has a rack")
+                    .help("add --racks, or give each broker's --server-properties")
+            })?;
+            ("A rack loses power", outage("power_off", json!(format!("rack {rack}")), "1m"))
         }
         Incident::NetworkCut => {
             let rest: Vec<&str> = others.iter().map(String::as_str).chain(["zookeeper"]).collect();
@@ -158,51 +200,13 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
             "A consumer is killed, and another group member takes over its partitions",
             json!([{ "kill": "consumer-1" }, { "run_for": "1m" }, { "restart": "consumer-1" }, { "run_for": "20s" }]),
         ),
-    };
-    let is_outage = incident == Incident::PowerFailure;
-    let is_of_controller = matches!(incident, Incident::BrokerKilled | Incident::ControllerKilled);
-    let Value::Array(incident) = steps else { unreachable!("the steps of a template are a JSON array") };
-    let before = [
-        json!({ "workload": { "to": "orders", "every": "20ms", "for": "1m", "by": "producer-1" } }),
-        json!({ "run_for": "10s" }),
-    ];
-    let mut cluster = json!({
-        "controller_at": first,
-        "brokers": brokers,
-        "topics": { "orders": { "partitions": brokers, "replication-factor": 3, "min.insync.replicas": 2 } },
-        "clients": { "producer-1": { "acks": "all" } }
-    });
-    // If the scenario kills the controller, use KRaft's combined mode. The killed node is then also a broker, as it is
-    // in a ZooKeeper cluster.
-    if is_of_controller {
-        cluster["controllers"] = json!("combined");
-    }
-    // Add a consumer group to the new scenario, except for the power failure incident. A power failure loses records.
-    // If consumers had already read them, the run would report additional violations.
-    if !is_outage {
-        cluster["settings"] = json!({ "offsets.topic.num.partitions": 1 });
-        cluster["consumers"] = json!({
-            "group.id": "billing",
-            "subscribe": "orders",
-            "auto.offset.reset": "earliest",
-            "enable.auto.commit": false,
-            "commits": "after-work",
-            "max.poll.interval.ms": 60000
-        });
-        cluster["clients"]["consumer-1"] = json!({});
-        cluster["clients"]["consumer-2"] = json!({});
-    }
-    json!({
-        "title": title,
-        "lesson": "Describe the lesson of this scenario in one sentence.",
-        "cluster": cluster,
-        "steps": before.into_iter().chain(incident).collect::<Vec<_>>()
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::new::description::Options;
     use crate::scenario::compare::differences;
 
     #[test]
@@ -211,7 +215,10 @@ mod tests {
             // Test each `trial new` template twice. The first test uses three brokers, in every Kafka release that the
             // template lists. The second uses five brokers and another seed, in only the newest of those releases.
             for (brokers, seed, is_newest) in [(3, 0, false), (5, 1, true)] {
-                let text = text(*incident, brokers, "./x")
+                let mut options = Options::default();
+                options.brokers = Some(brokers);
+                let description = Description::of(&options, *incident).expect("the options are valid");
+                let text = text(*incident, &description, "./x")
                     .unwrap_or_else(|problem| panic!("{incident:?}: {}", problem.render(false)));
                 let source = Source::of("x.json", &text);
                 let ready = parse(source).and_then(|parsed| validate(parsed, None, &[]));
