@@ -330,7 +330,7 @@ fn a_bad_session_file_gets_one_error() {
     refused("has a header with a wrong checksum", &|file| file[frame + 10] ^= 1);
     let changes: [(&str, usize, &[u8]); 5] = [
         ("claims a length of 4294967295 bytes", 9, &[0xff; 4]),
-        ("is too short", 9, &[0; 4]),
+        ("has fewer bytes than its fields need", 9, &[0; 4]),
         ("unknown kind", 0, b"?"),
         ("earlier than the previous entry", 1, &[0; 8]),
         ("more than 100 years", 1, &[0xff; 8]),
