@@ -1,7 +1,7 @@
 //! Advances a leader's high watermark, and completes the delayed requests that wait for it
 //! (`Partition.maybeIncrementLeaderHW`). [`super::leader`] computes the value.
 
-use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::broker::replica::replica_manager::{ReplicaManager, is_serving};
 use crate::ids::TopicPartition;
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
@@ -22,8 +22,7 @@ impl ReplicaManager {
         let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
         let own = self.config.id;
         let may_enter = |follower| {
-            let is_live =
-                self.metadata.live_broker(follower).is_some() && !self.stopping_brokers.contains(&follower);
+            let is_live = is_serving(&self.metadata, &self.stopping_brokers, follower);
             rules.barred_follower.is_awaited(rules.isr_admission.is_eligible(is_live))
         };
         let by = (rules.high_watermark, rules.planted);

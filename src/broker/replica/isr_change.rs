@@ -23,7 +23,7 @@
 
 use crate::broker::replica::leader::{IsrProposal, LeaderState};
 use crate::broker::replica::partition::Partition;
-use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
+use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey, is_serving};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
@@ -119,8 +119,7 @@ impl ReplicaManager {
         // A follower that restarted after it sent this fetch may have lost records. To detect a restart, compare the
         // broker epoch in the fetch with the follower's current broker epoch.
         let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
-        let is_serving =
-            self.metadata.live_broker(follower).is_some() && !self.stopping_brokers.contains(&follower);
+        let is_serving = is_serving(&self.metadata, &self.stopping_brokers, follower);
         let is_live = (is_serving && is_same) || planted.admits_the_dead();
         let epoch_start =
             if planted.ignores_the_epoch_start() { partition.high_watermark } else { leader.epoch_start };
