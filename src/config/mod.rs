@@ -159,6 +159,11 @@ pub fn default_of(kind: ConfigKind, era: &Era, name: &str) -> Option<DefaultValu
     Definition::find(kind, name)?.default_in(era.release)
 }
 
+/// Returns whether a setting exists in some Kafka release, but not in the release `era`.
+pub fn is_missing_from(kind: ConfigKind, era: &Era, name: &str) -> bool {
+    Definition::find(kind, name).is_some_and(|definition| definition.default_in(era.release).is_none())
+}
+
 /// Returns whether a broker setting has an effect on real clients, but none on simulated clients.
 pub fn affects_only_real_clients(name: &str) -> bool {
     broker::FOR_REAL_CLIENTS.contains(&name)

@@ -9,7 +9,6 @@ use super::ground::{BaseCluster, Own};
 use super::settings::{Shape, millis};
 use super::workload::Planned;
 use crate::scenario::cluster::ClientSpec;
-use crate::scenario::names::ClientKind;
 use crate::scenario::run::own_applications::{OwnApplications, values};
 use crate::scenario::step::Step;
 use crate::scenario::words::{Role, Span};
@@ -55,12 +54,7 @@ impl BaseCluster {
             *spec = own.cluster.topics.get(name).unwrap_or(spec).clone();
         }
         // Generated steps need a producer that neither belongs to a `transform` nor uses transactions.
-        let is_free = |(name, spec): &(String, ClientSpec)| {
-            ClientKind::of_client(name, spec) == Some(ClientKind::Producer)
-                && spec.settings.get("transactional.id").is_none()
-                && applications.transform_instances().all(|(_, producer)| producer != name)
-        };
-        if !cluster.clients.0.iter().any(is_free) {
+        if applications.free_producer().is_none() {
             let name =
                 (1..).map(|it| format!("producer-{it}")).find(|name| cluster.clients.get(name).is_none())?;
             cluster.clients.0.push((name, ClientSpec::default()));

@@ -7,7 +7,6 @@ use crate::scenario::cluster::{ClientSpec, Cluster, Controllers};
 use crate::scenario::eras::has_quorum;
 use crate::scenario::file::{Scenario, Verdict};
 use crate::scenario::given::Given;
-use crate::scenario::names::ClientKind;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::own_applications::{OwnApplications, is_traffic};
 use crate::scenario::run::{first_era, started_cluster};
@@ -15,7 +14,7 @@ use crate::scenario::step::{AddedStep, Step};
 use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::scenario::words::Span;
 use crate::scenario::words::Table;
-use kafka::config::{self, ConfigKind, Definition};
+use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
@@ -136,13 +135,7 @@ impl Subject {
             return Err(Problem::new(format!("{file} has no `workload`, and no topic for one"))
                 .help("add a topic, or a `workload` step"));
         }
-        let is_free = |(name, spec): &&(String, ClientSpec)| {
-            ClientKind::of_client(name, spec) == Some(ClientKind::Producer)
-                && spec.settings.get("transactional.id").is_none()
-                && self.own.transform_instances().all(|(_, producer)| producer != name)
-        };
-        let producer =
-            cluster.clients.0.iter().find(is_free).map_or("report-producer".to_owned(), |it| it.0.clone());
+        let producer = self.own.free_producer().unwrap_or("report-producer").to_owned();
         let workload = json!({ "workload": { "by": producer, "to": topics, "every": "20ms", "for": "1h" } });
         self.notes.push(format!("The file has no workload, so {producer} sends 50 records per second."));
         let steps = json!([crate::cli::new::random_keys(&producer), workload]);
@@ -188,9 +181,7 @@ impl Subject {
         for (kind, settings) in
             of_brokers.chain(topics.0.iter_mut().map(|(_, it)| (ConfigKind::Topic, &mut it.settings)))
         {
-            let is_removed = |name: &str| {
-                Definition::find(kind, name).is_some() && config::default_of(kind, target, name).is_none()
-            };
+            let is_removed = |name: &str| config::is_missing_from(kind, target, name);
             removed.extend(settings.0.extract_if(.., |(name, _)| is_removed(name)).map(|(name, _)| name));
         }
         after.removed = removed.into_iter().collect();

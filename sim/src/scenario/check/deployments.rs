@@ -10,9 +10,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::words::{Setting, Table};
 use crate::world::spec::NodeKind;
-use kafka::config::{
-    self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, Definition, ProducerConfig,
-};
+use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::log::batch::MessageFormat;
@@ -178,9 +176,7 @@ impl Deployments {
             eras::apply(&mut new.era, &start.scenario.rules).map_err(Refused::Other)?;
             self.check_release(start, node, &old.era, &new.era).map_err(refused)?;
         }
-        let is_removed = |name: &str| {
-            Definition::find(kind, name).is_some() && config::default_of(kind, &new.era, name).is_none()
-        };
+        let is_removed = |name: &str| config::is_missing_from(kind, &new.era, name);
         let ignored =
             new.settings.extract_if(.., |(name, _)| is_removed(name)).map(|(name, _)| name).collect();
         for (name, value) in &change.settings.0 {

@@ -6,7 +6,8 @@
 //! their order at one instant. Transactions that the file scripts step by step depend on its waits, and are left out.
 
 use crate::limits::{STEP_BYTES, STEP_RECORDS};
-use crate::scenario::cluster::Cluster;
+use crate::scenario::cluster::{ClientSpec, Cluster};
+use crate::scenario::names::ClientKind;
 use crate::scenario::source::Path;
 use crate::scenario::step::{AddedStep, Kind, Step, Workload};
 use crate::scenario::validate::ValidScenario;
@@ -99,6 +100,16 @@ impl OwnApplications {
     /// Returns whether the kept steps send records.
     pub fn has_traffic(&self) -> bool {
         self.steps.iter().any(is_traffic)
+    }
+
+    /// Returns the first producer that is neither transactional nor part of a `transform`, and so can send any record.
+    pub fn free_producer(&self) -> Option<&str> {
+        let is_free = |(name, spec): &&(String, ClientSpec)| {
+            ClientKind::of_client(name, spec) == Some(ClientKind::Producer)
+                && spec.settings.get("transactional.id").is_none()
+                && self.transform_instances().all(|(_, producer)| producer != name)
+        };
+        self.cluster.clients.0.iter().find(is_free).map(|(name, _)| name.as_str())
     }
 
     /// Returns the consumer and the producer of each instance of a `transform`.
