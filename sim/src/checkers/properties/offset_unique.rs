@@ -99,11 +99,13 @@ fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &m
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
     let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
-    // Two reads of one offset may also differ if the earlier read came from a deposed leader after an unclean election.
-    let is_old = |batch: &BatchInfo| batch.base_offset == old.base_offset && batch.crc == old.crc;
-    let was_committed = ghost.committed_at(old.base_offset).is_some_and(|one| is_old(&one.batch))
-        || ghost.lost.iter().any(|(one, _)| is_old(&one.batch));
-    let deposed = ghost.unclean.is_some() && !was_committed;
+    // Two reads of one offset may also differ if either came from a deposed leader after an unclean election.
+    let was_committed = |read: Read| {
+        let is_it = |batch: &BatchInfo| batch.base_offset == read.base_offset && batch.crc == read.crc;
+        ghost.committed_at(read.base_offset).is_some_and(|one| is_it(&one.batch))
+            || ghost.lost.iter().any(|(one, _)| is_it(&one.batch))
+    };
+    let deposed = ghost.unclean.is_some() && !(was_committed(old) && was_committed(read));
     // Two reads of one offset may also differ if DeleteRecords or retention has deleted the record of the earlier read.
     // A crash may leave the log without that record, and a new record may then be written at the same offset.
     let deleted = old.last_offset < ghost.deleted;

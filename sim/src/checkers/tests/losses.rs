@@ -179,3 +179,14 @@ fn a_duplicate_is_the_same_record_at_another_offset() {
         assert_eq!(audit.lost().count(), usize::from(is_lost));
     }
 }
+
+#[test]
+fn a_later_read_from_a_deposed_leader_may_differ_only_after_an_unclean_election() {
+    for (unclean, may_differ) in [(Some(LeaderEpoch(1)), true), (None, false)] {
+        let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b1");
+        small.ghost().unclean = unclean;
+        small.deliver(5, &polled(0, "a0 b1", 2));
+        let found = small.deliver(5, &polled(1, "a0 c0", 2));
+        assert_eq!(found.contains(&"offset-unique"), !may_differ, "{unclean:?}: {found:?}");
+    }
+}
