@@ -49,14 +49,7 @@ pub fn in_parallel<T: Send>(
     let threads = jobs.threads.unwrap_or_else(processors).min(count.max(1));
     let next = AtomicUsize::new(0);
     let enough = AtomicBool::new(false);
-    let (length, template) = match count {
-        // A count of `u32::MAX` or more means an unlimited number of jobs. Only the time limit or Ctrl-C stops them, so
-        // show a spinner instead of a progress bar.
-        count if count >= u32::MAX as usize => (None, "{spinner} {pos} done in {elapsed} ({per_sec})  {msg}"),
-        count => (Some(count as u64), "{bar:40} {pos} of {len} done ({per_sec}), {eta} left  {msg}"),
-    };
-    let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::hidden());
-    bar.set_style(ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()));
+    let bar = hidden_bar(count);
     let (sender, receiver) = mpsc::sync_channel::<(usize, T)>(threads * 4);
     let is_late = || jobs.at_most.is_some_and(|time| bar.elapsed() >= time);
     std::thread::scope(|scope| {
@@ -74,13 +67,8 @@ pub fn in_parallel<T: Send>(
         drop(sender);
         let mut waiting = BTreeMap::new();
         let mut wanted = 0;
-        let mut shown = false;
         for (index, result) in receiver {
-            if !shown && bar.elapsed() > PROGRESS_DELAY {
-                shown = true;
-                // The progress bar hides itself if standard error is not a terminal.
-                bar.set_draw_target(ProgressDrawTarget::stderr());
-            }
+            show_if_due(&bar);
             bar.inc(1);
             waiting.insert(index, result);
             while let Some(result) = waiting.remove(&wanted) {
@@ -94,6 +82,26 @@ pub fn in_parallel<T: Send>(
     let elapsed = bar.elapsed();
     bar.finish_and_clear();
     elapsed
+}
+
+/// Creates a progress bar for `count` jobs. It stays hidden until [`show_if_due`] shows it.
+pub fn hidden_bar(count: usize) -> ProgressBar {
+    let (length, template) = match count {
+        // A count of `u32::MAX` or more means an unlimited number of jobs. Only the time limit or Ctrl-C stops them, so
+        // show a spinner instead of a progress bar.
+        count if count >= u32::MAX as usize => (None, "{spinner} {pos} done in {elapsed} ({per_sec})  {msg}"),
+        count => (Some(count as u64), "{bar:40} {pos} of {len} done ({per_sec}), {eta} left  {msg}"),
+    };
+    let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::hidden());
+    bar.set_style(ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()));
+    bar
+}
+
+/// Shows a progress bar once the work has taken a second, if standard error is a terminal.
+pub fn show_if_due(bar: &ProgressBar) {
+    if bar.is_hidden() && bar.elapsed() > PROGRESS_DELAY {
+        bar.set_draw_target(ProgressDrawTarget::stderr());
+    }
 }
 
 /// Runs one job, and shows a spinner with the message `says` if the job takes longer than a second.
@@ -126,9 +134,7 @@ pub fn with_progress<T>(total: u64, done: &AtomicU64, job: impl FnOnce() -> T) -
     let style = ProgressStyle::with_template("{bar:40} {percent}% done, {eta} left");
     bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
     let update = || {
-        if bar.is_hidden() && bar.elapsed() > PROGRESS_DELAY {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-        }
+        show_if_due(&bar);
         bar.set_position(done.load(Ordering::Relaxed));
     };
     let result = sampled(TICK, update, job);

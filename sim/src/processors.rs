@@ -12,9 +12,22 @@ pub struct Processors;
 
 impl Executor for Processors {
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
+        Threads(None).first(count, job)
+    }
+
+    fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
+        Threads(None).all(count, job)
+    }
+}
+
+/// An executor with a given number of threads. `None` means one for each CPU core.
+pub(crate) struct Threads(pub Option<usize>);
+
+impl Executor for Threads {
+    fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
         let (next, found) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
         let results = Mutex::new(BTreeMap::new());
-        on_all_processors(count, &|| {
+        self.on_each(count, &|| {
             loop {
                 let index = next.fetch_add(1, Ordering::SeqCst);
                 // This thread stops if no jobs are left, or if an earlier job has returned a result. Only the result
@@ -35,7 +48,7 @@ impl Executor for Processors {
     fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
         let next = AtomicUsize::new(0);
         let results = Mutex::new(BTreeMap::new());
-        on_all_processors(count, &|| {
+        self.on_each(count, &|| {
             loop {
                 let index = next.fetch_add(1, Ordering::SeqCst);
                 if index >= count {
@@ -49,13 +62,15 @@ impl Executor for Processors {
     }
 }
 
-/// Calls the function `work` in parallel, once on each thread. Uses one thread per CPU core, up to `count` threads.
-fn on_all_processors(count: usize, work: &(dyn Fn() + Sync)) {
-    let threads = std::thread::available_parallelism().map_or(1, |count| count.get()).min(count);
-    std::thread::scope(|scope| {
-        for _ in 1..threads {
-            scope.spawn(work);
-        }
-        work();
-    });
+impl Threads {
+    /// Calls the function `work` in parallel, once on each thread, but on at most `count` threads.
+    fn on_each(&self, count: usize, work: &(dyn Fn() + Sync)) {
+        let processors = || std::thread::available_parallelism().map_or(1, |count| count.get());
+        std::thread::scope(|scope| {
+            for _ in 1..self.0.unwrap_or_else(processors).min(count) {
+                scope.spawn(work);
+            }
+            work();
+        });
+    }
 }

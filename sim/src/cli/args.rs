@@ -474,6 +474,14 @@ pub struct Explore {
     /// The directory for the scenario files of failing trials (random test runs).
     #[arg(long, value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
+    /// Choose each fault from the current state of the cluster, and explore rarely reached states further. A failure is
+    /// reproduced from its scenario file, because it has no replay seed.
+    #[arg(long, conflicts_with = "twice")]
+    pub guided: bool,
+    /// With --guided, a directory in which the search saves what it has learned. The search starts from what earlier
+    /// searches and other parts have saved there.
+    #[arg(long, value_name = "DIRECTORY", requires = "guided")]
+    pub corpus: Option<PathBuf>,
     /// Run every trial (random test run) twice and compare the hashes of the two runs. This checks determinism only,
     /// and writes no files.
     #[arg(long, conflicts_with = "found")]
@@ -615,6 +623,7 @@ fn explore_help() -> String {
 const EXPLORE_HELP: &str = "Examples:
   trial explore --era 2.8.0 --profile elections --trials 2000
   trial explore --era 3.9 --for 10m --jobs 2
+  trial explore --guided --era 3.9 --trials 200 --corpus learned
   trial explore --set min.insync.replicas=2 --set acks=all
   trial explore --cluster replication/min-isr --profile elections
   trial explore --era 2.8.1 --profile durability --property acked-durable --found lost
@@ -634,6 +643,9 @@ not fail.
 - It is a known flaw: a Kafka bug that no such change prevents. Some known flaws do not occur with KRaft, and \
 others are still in the newest release.
 - It is unattributed: a Kafka bug that Trial does not know, or a bug in Trial.
+
+With --guided, only a sample of the failing trials is analysed. The first and each shorter failure of a kind are \
+saved and printed. The summary says whether the search still reaches new states.
 
 With --cluster, the cluster, the applications and the traffic come from a scenario file, but not its faults. With \
 --set, a setting has the same value in every trial.

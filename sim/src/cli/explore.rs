@@ -2,16 +2,17 @@
 //! then a summary.
 
 use super::args::{Explore, Format};
+use super::guided::Guided;
 use super::jobs::{Jobs, in_parallel};
 use super::out::Out;
 use super::{Outcome, interrupt};
+use crate::explore::figures::SearchFigures;
 use crate::explore::found::Found;
 use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::parts::{Finished, Part, Search, finished_before};
 use crate::explore::report;
 use crate::explore::search::{Mismatch, Summary, twice};
 use crate::explore::trial::{self, Question};
-use crate::explore::worst::WorstFigures;
 use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::first_era;
@@ -65,9 +66,9 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         None if during.is_none() => Some(TRIALS.min(seeds_left)),
         trials => trials,
     };
-    let mut files = (!arguments.twice).then(|| Files::open(found)).transpose()?;
+    let files = (!arguments.twice).then(|| Files::open(found)).transpose()?;
     let own = part.unwrap_or(Part::WHOLE);
-    let search = Search::of(&question, seed, trials, during, own.of);
+    let search = Search::of(&question, seed, trials, during, own.of).guided(arguments.guided);
     if part.is_some() && finished_before(found, &search, own)? {
         out.error(&format!(
             "note: {search_part} has already finished and is not run again; its result is in {directory}\n",
@@ -76,30 +77,39 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         ));
         return Ok(Outcome::AsExpected);
     }
+    let guided = arguments.guided.then(|| Guided::prepare(arguments, &question, out)).transpose()?;
     let stop = interrupt::flag()?;
     let text = arguments.format == Format::Text;
     if text {
-        let again =
-            if arguments.twice { ", each random scenario is run twice to check determinism" } else { "" };
-        out.text(&report::head(&question, seed, &part.map_or(again.to_owned(), |part| format!(", {part}"))));
+        let remarks = [
+            arguments.twice.then(|| ", each random scenario is run twice to check determinism".to_owned()),
+            part.map(|part| format!(", {part}")),
+        ];
+        let remarks: String = remarks.into_iter().flatten().collect();
+        out.text(&match &guided {
+            Some(guided) => {
+                report::head_with(&question, &format!("guided trials from {}{remarks}", guided.first_trial()))
+            }
+            None => report::head(&question, seed, &remarks),
+        });
     }
     let count = own.share_of(trials.unwrap_or(seeds_left));
     let threads = arguments.workers.jobs;
     let jobs = Jobs { count: usize::try_from(count).unwrap_or(usize::MAX), threads, at_most: during, stop };
-    let (mut summary, worst, millis, differing) =
-        run_trials(arguments, &question, &jobs, files.as_mut(), out);
-    let refused = files.and_then(|files| files.close(&mut summary));
+    let Ran { summary, figures, millis, differing, refused } = match (guided, &files) {
+        (Some(guided), Some(files)) => guided.run(&jobs, &files.found, out),
+        _ => run_trials(arguments, &question, &jobs, files, out),
+    };
     let interrupted = stop.load(Ordering::Relaxed) && summary.trials < count;
     if text {
         out.line("");
-        out.text(&report::summary(&summary, millis));
-        out.text(&worst.text());
+        out.text(&report::summary_with(&figures, &summary, millis));
         if arguments.coverage {
             out.text(&report::coverage(&question, &summary.coverage));
         }
     } else {
         let mut all = report::summary_json(&question, &summary, millis);
-        worst.add_json(&mut all);
+        figures.add_json(&mut all);
         all["interrupted"] = interrupted.into();
         out.line(&all.to_string());
     }
@@ -128,7 +138,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         return Ok(Outcome::Interrupted);
     }
     if part.is_some() {
-        Finished { search, number: own.number, millis, summary }.write_with(&worst, found)?;
+        Finished { search, number: own.number, millis, summary }.write_with(&figures, found)?;
         if text {
             out.line(&format!(
                 "\n{search_part} has finished; run `trial sum` on the directory {directory} to combine the results of all parts",
@@ -140,20 +150,30 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Runs the trials (random test runs), and prints those that fail. Returns the summary, the worst client figures, the
-/// elapsed milliseconds, and (with `--twice`) the first trial whose two runs differed.
+/// The results of the trials of a search.
+pub(super) struct Ran {
+    pub summary: Summary,
+    pub figures: SearchFigures,
+    pub millis: u64,
+    /// With `--twice`, the first trial whose two runs differed.
+    pub differing: Option<Mismatch>,
+    /// The error, if a file could not be written.
+    pub refused: Option<Problem>,
+}
+
+/// Runs the trials of a blind search, and prints those that fail.
 fn run_trials(
     arguments: &Explore,
     question: &Question,
     jobs: &Jobs<'_>,
-    mut files: Option<&mut Files>,
+    mut files: Option<Files>,
     out: &mut Out,
-) -> (Summary, WorstFigures, u64, Option<Mismatch>) {
-    let (mut summary, mut worst, mut differing) = (Summary::default(), WorstFigures::default(), None);
+) -> Ran {
+    let (mut summary, mut worst, mut differing) = (Summary::default(), SearchFigures::default(), None);
     let trial = |index| {
         let seed = arguments.seed + arguments.part.unwrap_or(Part::WHOLE).in_whole(index as u64);
         if arguments.twice {
-            return twice(question, seed).map(|outcome| (outcome, WorstFigures::default()));
+            return twice(question, seed).map(|outcome| (outcome, SearchFigures::default()));
         }
         let (outcome, figures) = question.measured_trial(seed);
         Ok((question.attributed(outcome), figures))
@@ -171,7 +191,7 @@ fn run_trials(
         let (event_count, failed_runs) = (summary.events, summary.failing);
         bar.set_message(format!("{event_count} events simulated, {failed_runs} random runs failed"));
         if let Some(files) = &mut files
-            && let Some(line) = failing(&outcome, arguments.format == Format::Text)
+            && let Some(line) = failing(&outcome, &summary, arguments.format == Format::Text)
         {
             // Print the `trial replay` command before writing the scenario file. The command reproduces the failing run
             // even if the file cannot be written.
@@ -188,14 +208,15 @@ fn run_trials(
         // Stop running trials (random test runs) if standard output cannot be written.
         out.lost().is_none()
     });
-    (summary, worst, elapsed.as_millis() as u64, differing)
+    let refused = files.and_then(|files| files.close(&mut summary));
+    Ran { summary, figures: worst, millis: elapsed.as_millis() as u64, differing, refused }
 }
 
 /// Returns the output line for a trial (random test run) that failed, or `None` if the trial passed.
-fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
+fn failing(outcome: &trial::Outcome, so_far: &Summary, text: bool) -> Option<String> {
     match text {
         true => report::failing(outcome),
-        false => report::failing_json(outcome).map(|json| json.to_string()),
+        false => report::failing_json_in(so_far, outcome).map(|json| json.to_string()),
     }
 }
 

@@ -19,6 +19,7 @@ mod disks;
 mod eras;
 mod explore;
 mod follow;
+mod guided;
 mod help;
 mod interrupt;
 mod museum;

@@ -34,20 +34,23 @@ pub struct Sum {
 
 /// Runs `trial sum`.
 pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
-    let (sum, worst) = parts::Sum::with_figures(&arguments.found)?;
+    let (sum, figures) = parts::Sum::with_figures(&arguments.found)?;
     let parts::Sum { search, summary, millis, longest_millis, missing } = &sum;
     let (question, parts) = (search.question()?, search.parts);
     match arguments.format {
         Format::Json => {
             let mut all = report::summary_json(&question, summary, *millis);
-            worst.add_json(&mut all);
+            figures.add_json(&mut all);
             all["parts"] = json!(parts);
             all["missing_parts"] = json!(missing);
             all["longest_part_millis"] = json!(longest_millis);
             out.line(&all.to_string());
         }
         Format::Text => {
-            out.text(&report::head(&question, search.seed, ""));
+            out.text(&match figures.progress {
+                Some(_) => report::head_with(&question, "guided"),
+                None => report::head(&question, search.seed, ""),
+            });
             let seconds = |millis: &u64| format!("{}.{} s", millis / 1000, millis % 1000 / 100);
             out.line(&format!(
                 "{warning_prefix}{finished} of {parts} parts of the search finished. Total time: {total_time}; \
@@ -57,8 +60,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
                 total_time = seconds(millis),
                 longest_time = seconds(longest_millis),
             ));
-            out.text(&report::summary(summary, *millis));
-            out.text(&worst.text());
+            out.text(&report::summary_with(&figures, summary, *millis));
             if arguments.coverage {
                 out.text(&report::coverage(&question, &summary.coverage));
             }

@@ -52,7 +52,7 @@ pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
     damaged
 }
 
-fn collect_damaged(steps: &[Step], damaged: &mut BTreeSet<String>) {
+pub(super) fn collect_damaged(steps: &[Step], damaged: &mut BTreeSet<String>) {
     for step in steps {
         let role = match step {
             Step::PowerOff(off) => &off.node,

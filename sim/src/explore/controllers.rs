@@ -63,20 +63,27 @@ pub(super) fn faults(
             true => draw.of(2, moments).0 + draw.up_to(3, 2_000) * 1000,
             false => draw.up_to(3, window.0 / 1000) * 1000,
         };
-        let mut builder = ControllerFaultBuilder {
-            draw,
-            names: &names,
-            shape,
-            name: format!("q{}", number + 1),
-            steps: Vec::new(),
-        };
-        builder.make(kind, &mut replaced);
-        if !builder.steps.is_empty() {
+        let steps = fault(kind, draw, format!("q{}", number + 1), (&names, shape), &mut replaced);
+        if !steps.is_empty() {
             had.insert(kind);
-            planned.extend(builder.steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
+            planned.extend(steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
         }
     }
     (had, planned)
+}
+
+/// Generates one fault of the controllers `names`. Returns its steps, each with its delay from the start of the fault.
+/// `name` names a `hold` step, and `replaced` has the controllers whose disks have been wiped.
+pub(super) fn fault(
+    kind: FaultKind,
+    draw: Draw,
+    name: String,
+    (names, shape): (&[String], &Shape),
+    replaced: &mut BTreeSet<String>,
+) -> Vec<Planned> {
+    let mut builder = ControllerFaultBuilder { draw, names, shape, name, steps: Vec::new() };
+    builder.make(kind, replaced);
+    builder.steps
 }
 
 /// Generates the scenario steps that inject one random fault into the KRaft controllers.

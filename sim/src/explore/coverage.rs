@@ -57,7 +57,7 @@ impl Standing {
 pub type Move = (Standing, Standing, bool);
 
 /// Counts partition state transitions during one test run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Moves {
     version: u64,
     stands: PartitionMap<(Standing, BrokerId)>,

@@ -71,9 +71,12 @@ const EXTRAS: u16 = 0x1300;
 /// and compaction scenarios (`--profile log`) start at this number.
 const LOG: u16 = 0x1400;
 
-/// The streams of random values for overload scenarios (`--profile load`) start at this number. All other streams have
-/// lower numbers.
+/// The streams of random values for overload scenarios (`--profile load`) start at this number.
 const LOAD: u16 = 0x1500;
+
+/// The streams of random values for the guided search start at this number.
+#[cfg(feature = "cli")]
+const GUIDED: u16 = 0x1600;
 
 impl Draws {
     /// Creates the source of random values for a seed.
@@ -103,6 +106,13 @@ impl Draws {
     /// kind of item, and `ordinal` is the item's number within that kind.
     pub(super) fn of_load(&self, part: u16, ordinal: u32) -> Draw {
         self.stream(LOAD + part, ordinal)
+    }
+
+    /// Returns random values for the guided search. `part` identifies what they are for, and each `ordinal` gives an
+    /// independent set of values.
+    #[cfg(feature = "cli")]
+    pub(super) fn of_guided(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(GUIDED + part, ordinal)
     }
 
     fn stream(&self, purpose: u16, ordinal: u32) -> Draw {

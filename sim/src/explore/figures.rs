@@ -1,5 +1,7 @@
-//! The worst client figures of a search, each with the seed of its trial (random test run).
+//! The figures that a search reports beside its summary. A blind search has the worst client figures, each with the
+//! seed of its trial (random test run). A guided search has its progress instead.
 
+use super::progress::Progress;
 use super::report::{number, trials};
 use crate::figures::GAINS;
 use crate::scenario::report::numbers;
@@ -10,29 +12,39 @@ use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// The worst client figures of a set of trials. They do not depend on the order of the trials.
+/// The figures of a set of trials. They do not depend on the order of the trials.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
-pub(crate) struct WorstFigures {
+pub(crate) struct SearchFigures {
     /// The label of each figure, its highest value, and the lowest seed with that value.
     figures: Vec<(String, u64, u64)>,
     /// For each group that never formed in some trials, the number of those trials and their lowest seed.
     never_formed: BTreeMap<String, (u64, u64)>,
+    /// The progress of a guided search. `None` in a blind search.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
 }
 
-impl WorstFigures {
+impl SearchFigures {
     /// Returns the figures of one trial.
-    pub fn of(result: &RunResult) -> WorstFigures {
+    pub fn of(result: &RunResult) -> SearchFigures {
         let experience = result.experience();
         let figures = numbers(result, &experience).into_iter().filter(|(label, _)| !GAINS.contains(label));
         let never_formed = experience.readers.into_iter().filter(|reader| reader.has_never_formed);
-        WorstFigures {
+        SearchFigures {
             figures: figures.map(|(label, value)| (label.to_owned(), value, result.seed)).collect(),
             never_formed: never_formed.map(|reader| (reader.name, (1, result.seed))).collect(),
+            progress: None,
         }
     }
 
+    /// Returns the figures of a guided search.
+    pub fn of_guided(progress: Progress) -> SearchFigures {
+        SearchFigures { progress: Some(progress), ..SearchFigures::default() }
+    }
+
     /// Adds the figures of other trials.
-    pub fn add(&mut self, other: &WorstFigures) {
+    pub fn add(&mut self, other: &SearchFigures) {
+        other.progress.iter().for_each(|progress| self.progress.get_or_insert_default().add(progress));
         for (label, value, seed) in &other.figures {
             match self.figures.iter_mut().find(|(own, ..)| own == label) {
                 Some(own) if (*value, Reverse(*seed)) > (own.1, Reverse(own.2)) => {
@@ -50,7 +62,7 @@ impl WorstFigures {
 
     /// Formats a warning for each group that never formed, and a table of the figures that are not zero.
     pub fn text(&self) -> String {
-        let mut text = String::new();
+        let mut text = self.progress.as_ref().map(Progress::text).unwrap_or_default();
         for (group, (count, seed)) in &self.never_formed {
             let warning = format!(
                 "{group} NEVER FORMED in {} (first with seed {seed}), so its consumers were not tested there",
@@ -71,6 +83,7 @@ impl WorstFigures {
 
     /// Adds the figures to the JSON summary of a search.
     pub fn add_json(&self, summary: &mut Value) {
+        self.progress.iter().for_each(|progress| summary["guided"] = json!(progress));
         let figure =
             |(label, value, seed): &(_, _, _)| json!({ "figure": label, "value": value, "seed": seed });
         summary["worst_client_figures"] = self.figures.iter().map(figure).collect();
@@ -85,13 +98,14 @@ mod tests {
 
     #[test]
     fn the_highest_value_wins_and_then_the_lowest_seed_in_any_order() {
-        let trial = |seed, lag| WorstFigures {
+        let trial = |seed, lag| SearchFigures {
             figures: vec![("lag".to_owned(), lag, seed), ("lost".to_owned(), 0, seed)],
             never_formed: (lag == 0).then(|| ("group g".to_owned(), (1, seed))).into_iter().collect(),
+            progress: None,
         };
         let mut all = [trial(1, 0), trial(2, 9), trial(3, 9), trial(4, 0)];
         for _ in 0..2 {
-            let mut worst = WorstFigures::default();
+            let mut worst = SearchFigures::default();
             all.iter().for_each(|trial| worst.add(trial));
             let text = worst.text();
             assert!(text.contains("group g NEVER FORMED in 2 trials (first with seed 1)"), "{text}");

@@ -10,6 +10,8 @@
 //! ([`parts`]), and [`coverage`] counts what occurred in them. For a failing run, [`mod@line`] provides the command
 //! line that repeats it, and [`found`] writes its executed steps to a scenario file.
 //!
+//! The module `guided` searches with feedback instead of drawing every scenario anew.
+//!
 //! Other modules minimize a failing scenario and explain its failure. They need only the scenario file.
 
 mod any_profile;
@@ -21,9 +23,12 @@ pub mod coverage;
 pub mod draw;
 mod extras;
 pub mod faults;
+pub(crate) mod figures;
 pub mod found;
 pub mod ground;
 mod groups;
+#[cfg(feature = "cli")]
+pub(crate) mod guided;
 pub mod line;
 mod load;
 mod log;
@@ -32,6 +37,7 @@ mod own_applications;
 pub mod parts;
 pub mod plan;
 pub mod profile;
+pub(crate) mod progress;
 mod quorum;
 pub mod report;
 pub mod search;
@@ -41,4 +47,3 @@ mod transactions;
 mod transforms;
 pub mod trial;
 pub mod workload;
-pub(crate) mod worst;

@@ -21,6 +21,7 @@ use super::extras::Plan;
 use super::faults::{About, Faults, PATIENCE};
 use super::ground::BaseCluster;
 use super::profile::{AnyProfile, FaultKind, Profile};
+use super::settings::Shape;
 use super::workload::{Planned, workload};
 use super::{controllers, faults, load, log, metadata, own_applications, quorum, settle, transactions};
 use crate::scenario::eras::Override;
@@ -52,7 +53,7 @@ pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn
 
 /// Generates a random scenario from `seed`, like [`draw`], but uses the cluster or the settings that the user supplied.
 pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
-    draw_as(ground, era, rules, profile.into(), Generation::NEWEST, seed)
+    draw_as(ground, era, rules, profile.into(), Generation::NEWEST, seed).0
 }
 
 /// The versions of the scenario generator, oldest first. Each is named after the feature that it added. Old versions
@@ -106,6 +107,7 @@ impl Generation {
     }
 }
 
+/// Generates a scenario with one version of the generator. Also returns the summary of its cluster.
 pub(super) fn draw_as(
     ground: &BaseCluster,
     era: &Era,
@@ -113,7 +115,7 @@ pub(super) fn draw_as(
     any_profile: AnyProfile,
     generation: Generation,
     seed: u64,
-) -> Drawn {
+) -> (Drawn, Shape) {
     let draws = Draws::new(seed);
     let (profile, is_log) = (any_profile.base(), any_profile == AnyProfile::Log);
     let is_load = any_profile == AnyProfile::Load;
@@ -250,7 +252,7 @@ pub(super) fn draw_as(
         trace: Some(Vec::new()),
         verdicts: Table(vec![(era.to_string(), Verdict::default())]),
     };
-    Drawn { scenario, kinds: had, settles_at }
+    (Drawn { scenario, kinds: had, settles_at }, shape)
 }
 
 /// Sorts the steps by time, and inserts `run_for` steps between them. Running the returned steps takes at least the

@@ -1,6 +1,7 @@
 //! The output of `trial explore`: one line for each failing test run, and a summary.
 
 use super::coverage::{Coverage, Standing};
+use super::figures::SearchFigures;
 use super::found::replay_line;
 use super::search::Summary;
 use super::trial::{Outcome, Question};
@@ -17,11 +18,14 @@ use std::collections::BTreeSet;
 /// Formats the header that `trial explore` prints: the Kafka release, the fault profile, the first seed followed by
 /// `remark`, and any cluster file or settings that the user supplied.
 pub fn head(question: &Question, first_seed: u64, remark: &str) -> String {
+    head_with(question, &format!("seeds from {first_seed}{remark}"))
+}
+
+/// Formats the header of a search. `which_trials` ends its first line.
+pub(crate) fn head_with(question: &Question, which_trials: &str) -> String {
     let (version, Question { era: kafka_release, ground, .. }) = (env!("CARGO_PKG_VERSION"), question);
     let fault_profile = question.any_profile();
-    let mut text = format!(
-        "trial {version}  era {kafka_release}  profile {fault_profile}  seeds from {first_seed}{remark}\n"
-    );
+    let mut text = format!("trial {version}  era {kafka_release}  profile {fault_profile}  {which_trials}\n");
     if !ground.is_drawn() {
         let cluster = ground.cluster.iter().map(|own| format!("cluster defined in {file}", file = own.file));
         let set = ground.set.iter().map(|(name, value)| format!("{name}={value}"));
@@ -64,6 +68,14 @@ pub fn failing_json(outcome: &Outcome) -> Option<Value> {
     }))
 }
 
+/// Describes a failing test run as JSON, together with the work that its search has done so far.
+pub(crate) fn failing_json_in(so_far: &Summary, outcome: &Outcome) -> Option<Value> {
+    let mut json = failing_json(outcome)?;
+    json["search_trials"] = so_far.trials.into();
+    json["search_events"] = so_far.events.into();
+    Some(json)
+}
+
 /// Describes the cause of a failure as JSON.
 fn cause_json(cause: &Cause) -> Value {
     match cause {
@@ -102,6 +114,18 @@ pub(crate) fn number(count: u64) -> String {
 
 /// Formats the summary of a series of random test runs that took `millis` milliseconds.
 pub fn summary(summary: &Summary, millis: u64) -> String {
+    summary_naming_by("seed", summary, millis)
+}
+
+/// Formats the summary of a search together with its figures.
+pub(crate) fn summary_with(figures: &SearchFigures, summary: &Summary, millis: u64) -> String {
+    // The number of a guided trial is not a seed that `trial replay` could repeat.
+    let noun = if figures.progress.is_some() { "trial" } else { "seed" };
+    summary_naming_by(noun, summary, millis) + &figures.text()
+}
+
+/// Formats the summary of a search. `noun` is the word in front of the number that identifies a trial.
+fn summary_naming_by(noun: &str, summary: &Summary, millis: u64) -> String {
     let per_second = |count: u64| number(count * 1000 / millis.max(1));
     let mut text = format!(
         "{run_count}, {event_count} events; {runs_per_second} trials/s, {events_per_second} events/s\n",
@@ -112,7 +136,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
     );
     let mut rows = vec![["fails by", "trials", "first"].map(str::to_owned).to_vec()];
     for (property, kind) in &summary.properties {
-        rows.push(vec![(*property).to_owned(), number(kind.trials), format!("seed {}", kind.first)]);
+        rows.push(vec![(*property).to_owned(), number(kind.trials), format!("{noun} {}", kind.first)]);
     }
     match summary.failing {
         0 => text += "no trial (random test run) fails\n",
@@ -120,7 +144,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
             text += &format!("{} {}\n\n", trials(failing), if failing == 1 { "fails" } else { "fail" });
             text += &table(&rows, &[]);
             if summary.attributed > 0 {
-                text += &causes(summary);
+                text += &causes(noun, summary);
                 text += &shortest(summary);
             }
         }
@@ -177,7 +201,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
 }
 
 /// Formats the table of failure causes, and the number of failures whose cause is unknown.
-fn causes(summary: &Summary) -> String {
+fn causes(noun: &str, summary: &Summary) -> String {
     let titles = ["because of", "", "fixed in", "trials", "first"];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
     for (cause, kind) in &summary.causes {
@@ -188,7 +212,7 @@ fn causes(summary: &Summary) -> String {
                 Known::named(name).expect("the name is in the list of known flaws").end.to_string()
             }
         };
-        let (trials, first) = (number(kind.trials), format!("seed {}", kind.first));
+        let (trials, first) = (number(kind.trials), format!("{noun} {}", kind.first));
         rows.push(vec![cause.name().to_owned(), cause.source(), fixed_in, trials, first]);
     }
     let mut text = String::new();
@@ -203,7 +227,17 @@ fn causes(summary: &Summary) -> String {
             );
         }
     }
+    let is_sample = summary.attributed < summary.failing;
+    if is_sample {
+        text += &format!(
+            "\ncauses were searched for in {analysed} of the {failing} failing trials; the others were not \
+             analysed, and may have other causes\n",
+            analysed = number(summary.attributed),
+            failing = number(summary.failing),
+        );
+    }
     text + &match summary.unattributed {
+        0 if is_sample => "0 unattributed failures among those that were analysed\n".to_owned(),
         0 => "\n0 unattributed failures: the cause of every failure is known\n".to_owned(),
         some => format!(
             "\nunattributed failures in {run_count}; {NO_CAUSE}\nif the failure is rare, reduce its \
@@ -314,7 +348,8 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
             "seed": plan.seed,
             "file": plan.file,
         })).collect::<Vec<_>>(),
-        "unattributed": summary.unattributed,
+        "analysed": summary.attributed,
+    "unattributed": summary.unattributed,
         "from_one_seed_alone": summary.alone,
         "excused": summary.excused,
         "controllers_died": summary.quorum.0,

@@ -16,17 +16,17 @@ pub use crate::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
 use super::any_profile::overrides_in;
 use super::coverage::{Coverage, Moves};
+use super::figures::SearchFigures;
 use super::ground::BaseCluster;
 use super::line::{self, Line};
 use super::plan::{self, Drawn, Generation};
 use super::profile::{AnyProfile, FaultKind, Profile};
 use super::quorum;
-use super::worst::WorstFigures;
 use crate::checkers::excuse::{Excuse, excuses};
 use crate::checkers::transactions::Count;
 use crate::checkers::{PROPERTIES, Violation};
 use crate::scenario::eras::{self, Override};
-use crate::scenario::file::{Phases, Scenario, Verdict};
+use crate::scenario::file::{Phases, Scenario};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Onlooker, RunResult, realise};
 use crate::scenario::validate::ValidScenario;
@@ -37,11 +37,11 @@ use crate::why::search::Judge;
 use crate::world::World;
 use kafka::era::Era;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The event limit for the second attempt at a run. A run that reaches the normal event limit may just be busy, so it
 /// is repeated with a higher limit. The second attempt decides whether the run is reported as never ending.
-const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
+pub(super) const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
 /// The parameters of a series of random test runs (`trial explore`): what the scenarios are generated from, and which
 /// properties are checked.
@@ -236,7 +236,8 @@ impl Question {
 
     pub(super) fn plan_as(&self, generation: Generation, seed: u64) -> (Drawn, ValidScenario) {
         let profile = self.any_profile();
-        let mut drawn = plan::draw_as(&self.ground, &self.era, &self.overrides(), profile, generation, seed);
+        let (mut drawn, _) =
+            plan::draw_as(&self.ground, &self.era, &self.overrides(), profile, generation, seed);
         drawn.scenario.phases = self.phases;
         let (kafka_release, fault_profile) = (&self.era, profile);
         let name = format!("{kafka_release} {fault_profile} {seed}");
@@ -312,57 +313,61 @@ impl Question {
     }
 
     /// Generates and runs the random test for a seed, and also returns its client figures.
-    pub(crate) fn measured_trial(&self, seed: u64) -> (Outcome, WorstFigures) {
+    pub(crate) fn measured_trial(&self, seed: u64) -> (Outcome, SearchFigures) {
         let (outcome, result) = self.run_trial(seed, None);
-        (outcome, WorstFigures::of(&result))
+        (outcome, SearchFigures::of(&result))
     }
 
-    fn run_trial(&self, seed: u64, mut other: Option<Onlooker<'_>>) -> (Outcome, RunResult) {
+    fn run_trial(&self, seed: u64, other: Option<Onlooker<'_>>) -> (Outcome, RunResult) {
         let (drawn, ready) = self.plan(seed);
+        self.run_plan(&drawn, &ready, seed, other)
+    }
+
+    /// Runs a generated scenario from the start.
+    pub(super) fn run_plan(
+        &self,
+        drawn: &Drawn,
+        ready: &ValidScenario,
+        seed: u64,
+        mut other: Option<Onlooker<'_>>,
+    ) -> (Outcome, RunResult) {
         let moves = RefCell::new(Moves::default());
         let mut onlooker = |world: &World| {
             moves.borrow_mut().look(world);
             other.as_mut().is_none_or(|other| other(world))
         };
         let mut begins = || *moves.borrow_mut() = Moves::default();
-        let (result, realised) = realise_to_its_end(&ready, seed, &mut begins, &mut onlooker);
-        let coverage = Coverage::of(&result.world, &moves.borrow(), &drawn.kinds);
+        let (result, mut scenario) = realise_to_its_end(ready, seed, &mut begins, &mut onlooker);
+        let mut outcome = self.outcome(&result, &moves.borrow(), &drawn.kinds);
+        outcome.failure = outcome.fails().then(|| {
+            scenario.verdicts.0 = vec![(self.era.to_string(), result.verdict.clone())];
+            let (line, violations) = (self.line(seed, drawn), result.violations.clone());
+            Box::new(Failure { line, scenario, violations, attribution: None })
+        });
+        (outcome, result)
+    }
+
+    /// Returns the outcome of a run, without the details of a failure.
+    pub(super) fn outcome(&self, result: &RunResult, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Outcome {
         let (checks, nodes) = (&result.world.checks, &result.world.nodes);
         let excuses = excuses(&checks.history, nodes);
         let mut declared = BTreeMap::new();
         for (by, count) in result.audit.lost().filter_map(|(lost, declared)| Some((declared?, lost.count))) {
             *declared.entry(by).or_default() += count;
         }
-        let fails_by = self.fails_by(&result);
-        let failure = (!fails_by.is_empty()).then(|| {
-            let verdict = |verdict: &Verdict| vec![(self.era.to_string(), verdict.clone())];
-            let mut scenario = realised;
-            scenario.verdicts.0 = verdict(&result.verdict);
-            Box::new(Failure {
-                line: self.line(seed, &drawn),
-                scenario,
-                violations: result.violations.clone(),
-                attribution: None,
-            })
-        });
-        let (hash, events) = (result.hash, result.events);
-        let records = (result.figures.wanted(), result.figures.really_written());
-        let quorum = result.world.checks.quorum_figures();
-        let transactions = result.world.checks.ledger.transactions.count();
-        let outcome = Outcome {
-            seed,
-            hash,
-            events,
-            fails_by,
+        Outcome {
+            seed: result.seed,
+            hash: result.hash,
+            events: result.events,
+            fails_by: self.fails_by(result),
             declared,
-            records,
+            records: (result.figures.wanted(), result.figures.really_written()),
             excuses,
-            quorum,
-            transactions,
-            coverage,
-            failure,
-        };
-        (outcome, result)
+            quorum: checks.quorum_figures(),
+            transactions: checks.ledger.transactions.count(),
+            coverage: Coverage::of(&result.world, moves, faults),
+            failure: None,
+        }
     }
 
     /// Returns the properties that a run violates. If the user has selected properties to check, only those are

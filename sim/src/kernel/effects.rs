@@ -237,6 +237,9 @@ impl World {
     #[inline(never)]
     pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
         self.kernel.turns_to(Chore::Story);
+        if let Some(signals) = &mut self.kernel.signals {
+            signals.add(id, node, &fact);
+        }
         if self.metrics.is_on() {
             self.metrics.take(self.nodes.now, node, &fact, &self.checks.ledger);
         }

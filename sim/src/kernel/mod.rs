@@ -30,6 +30,8 @@ pub mod host;
 pub mod machine;
 pub mod probe;
 pub mod queue;
+#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command runs a guided search"))]
+pub(crate) mod signals;
 pub mod step;
 mod under_way;
 pub mod work;
@@ -81,6 +83,8 @@ pub(crate) struct Kernel {
     /// The sampling profiler of `trial run --timings`, if enabled. The simulator reports to it what kind of work it is
     /// doing at each moment.
     pub probe: Option<Arc<Probe>>,
+    /// The protocol events that the guided search has not read yet. `None` in other runs.
+    pub signals: Option<Box<signals::Signals>>,
     pub scratch: Scratch,
 }
 

@@ -69,6 +69,18 @@ impl MessageRules {
         self.rules.is_empty()
     }
 
+    /// Returns whether a rule that holds messages of this kind is in force.
+    #[cfg(feature = "cli")]
+    pub(crate) fn holds(&self, message: &crate::kernel::signals::Message) -> bool {
+        self.rules.iter().any(|Rule { matches, fate, .. }| {
+            *fate == MessageFate::Hold
+                && (matches.side == Side::Response) == message.is_response
+                && matches.api.is_none_or(|api| api == message.api)
+                && matches.from.is_none_or(|from| from == message.client)
+                && matches.to.is_none_or(|to| to == message.server)
+        })
+    }
+
     /// Decides whether to send, delay, hold or drop a request from `opener` to `acceptor`, or its response. If an
     /// injected fault matches the message, that fault's message count is incremented.
     #[inline]

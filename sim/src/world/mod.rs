@@ -158,6 +158,7 @@ impl World {
                 delivered_records: 0,
                 changes: Changes::default(),
                 probe: None,
+                signals: None,
                 scratch: Scratch::default(),
             },
         }
@@ -238,11 +239,11 @@ impl World {
         Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
     }
 
-    /// Returns whether this run records events or collects metrics. If it does neither, the simulator saves time by not
-    /// passing each network message and command to the recorder and the metrics.
+    /// Returns whether this run records events, or collects metrics or signals. Otherwise the simulator saves time by
+    /// not reporting each network message and command.
     #[inline]
     pub(crate) fn is_watched(&self) -> bool {
-        self.recorder.is_on() || self.metrics.is_on()
+        self.recorder.is_on() || self.metrics.is_on() || self.kernel.signals.is_some()
     }
 
     /// Turns off the checkers, so that a benchmark can measure their cost.

@@ -30,6 +30,7 @@ mod false_alarms;
 mod file_formats;
 mod folder;
 mod group_records;
+mod guided;
 #[path = "../json_files/mod.rs"]
 mod json_files;
 mod kernel;

@@ -9,11 +9,11 @@ use super::search::{BUILD, Search};
 use crate::checkers::PROPERTIES;
 use crate::checkers::transactions::Count;
 use crate::explore::coverage::{Coverage, Move};
+use crate::explore::figures::SearchFigures;
 use crate::explore::found::write_whole;
 use crate::explore::profile::FaultKind;
 use crate::explore::search::{Kind, Shortest, Summary};
 use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS};
-use crate::explore::worst::WorstFigures;
 use crate::scenario::file::DeclaredLoss;
 use crate::scenario::problem::Problem;
 use crate::scenario::validate::note_names;
@@ -61,11 +61,11 @@ impl Finished {
     /// # Errors
     /// If the file cannot be written.
     pub fn write(&self, folder: &Path) -> Result<(), Problem> {
-        self.write_with(&WorstFigures::default(), folder)
+        self.write_with(&SearchFigures::default(), folder)
     }
 
     /// Writes the result together with the worst client figures of the test runs.
-    pub(crate) fn write_with(&self, worst: &WorstFigures, folder: &Path) -> Result<(), Problem> {
+    pub(crate) fn write_with(&self, worst: &SearchFigures, folder: &Path) -> Result<(), Problem> {
         let Finished { search, number, millis, summary } = self;
         let content = json!({
             "search": search, "number": number, "millis": millis, "summary": summary.store(), "worst": worst,
@@ -87,7 +87,7 @@ impl Finished {
     }
 
     /// Reads a result file with its worst client figures. A file of an earlier build has none.
-    pub(super) fn read_with_figures(path: &Path) -> Result<(Finished, WorstFigures), Problem> {
+    pub(super) fn read_with_figures(path: &Path) -> Result<(Finished, SearchFigures), Problem> {
         let result_file = path.display();
         let damaged = || {
             Problem::new(format!("{result_file} is damaged"))
@@ -113,7 +113,7 @@ impl Finished {
             ));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
-        let worst = Option::<WorstFigures>::deserialize(&file["content"]["worst"]).ok();
+        let worst = Option::<SearchFigures>::deserialize(&file["content"]["worst"]).ok();
         content.and_then(Finished::load).zip(worst.map(Option::unwrap_or_default)).ok_or_else(damaged)
     }
 
@@ -130,7 +130,7 @@ impl Finished {
 }
 
 /// Returns a checksum of a JSON value that does not depend on whitespace or key order.
-fn checksum(content: &Value) -> String {
+pub(in crate::explore) fn checksum(content: &Value) -> String {
     let mut sorted = content.clone();
     sorted.sort_all_objects();
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(sorted.to_string().as_bytes()))

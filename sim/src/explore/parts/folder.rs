@@ -4,8 +4,8 @@
 use super::file::{Finished, NAMED, path_of};
 use super::place::Part;
 use super::search::Search;
+use crate::explore::figures::SearchFigures;
 use crate::explore::search::Summary;
-use crate::explore::worst::WorstFigures;
 use crate::scenario::problem::Problem;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -36,7 +36,7 @@ impl Sum {
     }
 
     /// Combines the result files as [`Sum::of`] does, and also their worst client figures.
-    pub(crate) fn with_figures(folder: &Path) -> Result<(Sum, WorstFigures), Problem> {
+    pub(crate) fn with_figures(folder: &Path) -> Result<(Sum, SearchFigures), Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
             Problem::new(format!(
@@ -48,7 +48,7 @@ impl Sum {
         let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect();
         let mut sum = Sum { search, summary: Summary::default(), millis: 0, longest_millis: 0, missing };
-        let mut worst = WorstFigures::default();
+        let mut worst = SearchFigures::default();
         for path in &files {
             let (part, figures) = part_of(&sum.search, &first.display().to_string(), path)?;
             if sum.missing.remove(&part.number) {
@@ -92,7 +92,7 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
 
 /// Reads the result file at `path`, and checks that it was written by a `trial explore` run with the parameters
 /// `search`. `search_name` describes the expected run in the error message.
-fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<(Finished, WorstFigures), Problem> {
+fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<(Finished, SearchFigures), Problem> {
     let part = Finished::read_with_figures(path)?;
     let Some((own_option, other_option)) = search.difference(&part.0.search) else { return Ok(part) };
     let file = path.display();

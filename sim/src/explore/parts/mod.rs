@@ -5,7 +5,7 @@
 //! 2. A finished part atomically writes one result file ([`Finished`]). The file has the search parameters
 //!    ([`Search`]), the build of Trial, and a summary of the part's runs. A part that is killed leaves no result file.
 //! 3. [`Sum`] adds up the result files in a folder. A summary does not depend on the order of the runs, so the sum of
-//!    all parts equals the summary of the unsplit search.
+//!    all parts equals the summary of the unsplit search. A guided search differs, because each part learns by itself.
 
 mod file;
 mod folder;
@@ -16,3 +16,5 @@ pub use file::Finished;
 pub use folder::{Sum, finished_before};
 pub use place::Part;
 pub use search::Search;
+#[cfg(feature = "cli")]
+pub(super) use {file::checksum, search::BUILD};

@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Identifies this build of Trial by its version and a hash of its sources (from `build.rs`). The hash is needed
 /// because different builds can have the same version.
-pub(super) const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
+pub(in crate::explore) const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
 
 /// The options of a `trial explore` run that is split into parts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,6 +30,8 @@ pub struct Search {
     during: Option<Duration>,
     /// The number of processes across which the random test runs are split.
     pub parts: u64,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_guided: bool,
 }
 
 impl Search {
@@ -56,7 +58,14 @@ impl Search {
             trials,
             during,
             parts,
+            is_guided: false,
         }
+    }
+
+    /// Returns the same parameters for a guided search, if `is_guided` is true.
+    #[cfg(feature = "cli")]
+    pub(crate) fn guided(self, is_guided: bool) -> Search {
+        Search { is_guided, ..self }
     }
 
     /// Returns the inputs of the scenario generator (Kafka release, fault profile and so on) that these `trial explore`
@@ -79,16 +88,17 @@ impl Search {
 
     /// Compares the command-line options of two `trial explore` runs. Returns the first option that differs, once with
     /// its value in `self` and once with its value in `other`.
-    pub(super) fn difference(&self, other: &Search) -> Option<(String, String)> {
+    pub(in crate::explore) fn difference(&self, other: &Search) -> Option<(String, String)> {
         self.terms().into_iter().zip(other.terms()).find(|(own, other)| own != other)
     }
 
-    fn terms(&self) -> [String; 10] {
+    fn terms(&self) -> [String; 11] {
         fn flag(name: &str, values: impl IntoIterator<Item = impl std::fmt::Display>) -> String {
             let each: Vec<String> = values.into_iter().map(|value| format!("--{name} {value}")).collect();
             if each.is_empty() { format!("no --{name}") } else { each.join(" ") }
         }
-        let Search { era, profile, rules, properties, cluster, set, seed, trials, during, parts } = self;
+        let Search { era, profile, rules, properties, cluster, set, seed, trials, during, parts, is_guided } =
+            self;
         let pair = |(name, value): &(String, String)| format!("{name}={value}");
         let hashed = |(_, cluster): &(String, Value)| {
             let cluster_definition_hash = xxh3_64(cluster.to_string().as_bytes());
@@ -105,6 +115,7 @@ impl Search {
             flag("trials", trials),
             flag("for", during.map(|time| format!("{time:?}"))),
             format!("--part K/{parts}"),
+            if *is_guided { "--guided" } else { "no --guided" }.to_owned(),
         ]
     }
 }

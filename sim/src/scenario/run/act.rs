@@ -124,7 +124,7 @@ impl Runner<'_> {
     /// Returns the node of the client that performs the scenario step `at`, such as the producer for a step that sends
     /// records. Returns `None` if there is no such node.
     pub fn doer(&self, at: &At<'_>) -> Option<NodeId> {
-        let names = self.live.as_ref().map_or(&self.ready.names, |live| &live.names);
+        let names = self.extended_names.as_ref().unwrap_or(&self.ready.names);
         self.world.nodes.find(names.doers.of(&at.argument))
     }
 

@@ -224,6 +224,7 @@ impl Fork {
             keep: Keep::Nothing,
             forks: Vec::new(),
             live: None,
+            extended_names: None,
         }
     }
 }

@@ -8,7 +8,6 @@ use super::plan::plan;
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
 use crate::net::link::LOOPBACK_LATENCY;
 use crate::scenario::check::posted;
-use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::source::{Path, Segment};
 use crate::scenario::step::Step;
@@ -77,8 +76,6 @@ pub(crate) enum ListError {
 /// The part of a [`Runner`] that only a live run has.
 pub(super) struct Live<'a> {
     driver: &'a mut dyn Driver,
-    /// The names that steps can refer to: those defined by the scenario file or by a step that was sent later.
-    pub names: Names,
     /// The steps that failed while no caller was waiting for them: those of the scenario file, and those in `when`.
     failures: Vec<Unmet>,
     /// The brokers that were restarted before their previous ZooKeeper session had expired, and are not up yet.
@@ -141,14 +138,9 @@ pub(crate) fn run_live(
     runner.shorten_data_links();
     runner.reads_wanted = !ready.names.clients.is_empty();
     runner.heading("the cluster accepts real clients");
-    runner.live = Some(Live {
-        driver,
-        names: ready.names.clone(),
-        failures: Vec::new(),
-        restarted_early: Vec::new(),
-        seed,
-        has_ended: false,
-    });
+    runner.extended_names = Some(ready.names.clone());
+    runner.live =
+        Some(Live { driver, failures: Vec::new(), restarted_early: Vec::new(), seed, has_ended: false });
     runner.serve();
     let failures = runner.live.take().map(|live| live.failures).unwrap_or_default();
     Ok(runner.conclude_live(seed, &failures))
@@ -283,7 +275,7 @@ impl<'a> Runner<'a> {
     }
 
     fn accept(&mut self, id: u64, json: &str) -> Result<List, Problem> {
-        let names = &mut self.live.as_mut().expect("the run is live").names;
+        let names = self.extended_names.as_mut().expect("a live run has its own names");
         names.message_rules = self.message_rules.iter().filter_map(|(name, _)| name.clone()).collect();
         let metadata = self.world.nodes.control_plane();
         let posted::Posted { steps, unused } =

@@ -40,6 +40,8 @@ mod quiet;
 pub(in crate::scenario) mod record_styles;
 mod result;
 pub(in crate::scenario) mod sends;
+#[cfg(feature = "cli")]
+pub(crate) mod stepper;
 pub(in crate::scenario) mod traffic;
 pub(in crate::scenario) mod transforms;
 mod triggers;
@@ -66,6 +68,7 @@ use crate::scenario::check::deployments::Deployments;
 use crate::scenario::check::several::one_for_each_node;
 use crate::scenario::condition::Condition;
 use crate::scenario::file::{Phases, Scenario, Ties};
+use crate::scenario::names::Names;
 use crate::scenario::plan::plan;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step, When};
@@ -153,6 +156,8 @@ pub(in crate::scenario) struct Runner<'a> {
     forks: Vec<Fork>,
     /// In `trial serve`, the state of the live run, whose driver handles the events and supplies further steps.
     live: Option<live::Live<'a>>,
+    /// In a run that receives further steps, the names that the scenario and those steps define.
+    extended_names: Option<Names>,
 }
 
 impl<'a> Runner<'a> {
@@ -221,6 +226,7 @@ impl<'a> Runner<'a> {
             keep: Keep::Nothing,
             forks: Vec::new(),
             live: None,
+            extended_names: None,
         }
     }
 

@@ -1,0 +1,108 @@
+//! Tests of the guided search: its runs can be repeated, its memory is bounded, and it finds planted bugs.
+
+use super::corpus::{Corpus, MOST_STARTS};
+use super::root::Root;
+use super::run::{Plan, Run};
+use super::search::GuidedSearch;
+use super::states::{Area, Moment};
+use crate::explore::draw::Draws;
+use crate::explore::parts::Part;
+use crate::explore::profile::AnyProfile;
+use crate::explore::trial::{BUDGET, Question};
+use crate::scenario::file::Scenario;
+use crate::scenario::parse::parse;
+use crate::scenario::run::realise;
+use crate::scenario::source::Source;
+use crate::scenario::validate::validate;
+use crate::scenario::write::write;
+use crate::why::crew::Alone;
+use kafka::ids::NodeId;
+use kafka::time::Time;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Returns a question for each profile in an old, a middle and the newest release, where the profile exists.
+fn questions() -> impl Iterator<Item = Question> {
+    let of_profile = |profile: AnyProfile| {
+        ["0.10.2", "2.8", "4.4"]
+            .into_iter()
+            .filter_map(move |era| Question::read(era, &[], profile.name(), &[]).ok())
+    };
+    AnyProfile::all().flat_map(of_profile)
+}
+
+#[test]
+fn the_file_of_a_continued_run_repeats_that_run_exactly() {
+    for (seed, question) in (1..).zip(questions()) {
+        let case = format!("{} {} {seed}", question.era, question.any_profile());
+        let root = Root::of(&question, seed);
+        let start = Run::boot(&root, &question).expect("the cluster starts");
+        let mut first = start.clone();
+        first.observer.start();
+        (0..8).for_each(|ordinal| first.act(&Draws::new(seed), ordinal));
+        let (states, plan) = (first.observer.stop(), first.plan());
+
+        // Repeating the run up to the moment of its latest state reaches that state again.
+        let latest =
+            states.iter().filter(|(_, moment)| moment.message.is_none()).max_by_key(|(_, moment)| moment.at);
+        let (state, moment) = latest.unwrap_or_else(|| panic!("{case}: the run reaches no state"));
+        let mut second = start;
+        second.observer.start();
+        second.repeat(&plan, moment);
+        assert!(second.observer.stop().contains_key(state), "{case}");
+
+        let mut third = second.clone();
+        third.branch(moment.at, super::Part::Trial.draw(&Draws::new(seed), 0));
+        (0..4).for_each(|ordinal| third.act(&Draws::new(seed + 1_000), ordinal));
+        third.end_faults();
+        let text = write(&Scenario { steps: third.scenario_steps(), ..root.ready.scenario().clone() });
+        let ready = parse(Source::of(&case, &text)).and_then(|parsed| validate(parsed, None, &[]));
+        let ready = ready.unwrap_or_else(|problem| panic!("{problem}"));
+        assert_eq!(ready.unused, Vec::<String>::new(), "{case}");
+        let (result, _) = realise(&ready, &ready.eras[0], seed, false, BUDGET, None);
+        assert_eq!((result.events, result.hash), (third.world().events(), third.world().hash()), "{case}");
+    }
+}
+
+#[test]
+fn the_corpus_keeps_a_limited_number_of_runs_and_prefers_rare_states() {
+    let plan = Arc::new(Plan { seed: 1, steps: Vec::new(), names: 0 });
+    let moment = Moment { area: Area::Replica, at: Time(1), node: NodeId(1), message: None };
+    let (mut corpus, common) = (Corpus::default(), u64::MAX);
+    for trial in 0..3 * MOST_STARTS as u64 / 100 {
+        let states = (100 * trial..100 * (trial + 1)).chain([common]);
+        corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<BTreeMap<_, _>>());
+    }
+    assert_eq!(corpus.len(), 3 * MOST_STARTS + 1);
+    let starts = corpus.rarest_first();
+    assert!((MOST_STARTS / 2..=MOST_STARTS).contains(&starts.len()), "{}", starts.len());
+    assert_ne!(starts[0].state, common);
+}
+
+/// Returns the number of the first trial that violates `property` in Kafka 3.9 with a planted bug.
+fn first_violation(planted: &str, profile: &str, property: &str, most: u64) -> Option<u64> {
+    let rules = [("planted".to_owned(), planted.to_owned())];
+    let question = Question::read("3.9", &rules, profile, &[property.to_owned()]).expect("the names exist");
+    let (mut search, mut trials) = (GuidedSearch::new(&question, 1, Part::WHOLE), 0);
+    while trials < most {
+        for trial in search.run_batches(most - trials, &Alone, &|| false) {
+            trials += 1;
+            if trial.outcome.fails() {
+                return Some(trial.outcome.seed);
+            }
+        }
+    }
+    None
+}
+
+#[test]
+fn a_consumer_that_starts_one_offset_late_is_found() {
+    let first =
+        first_violation("lists-late-start", "elections", "start-is-told", 300).expect("a trial fails");
+    assert_eq!(first_violation("none", "elections", "start-is-told", first), None);
+}
+
+#[test]
+fn a_producer_that_does_not_wait_for_its_batch_in_flight_is_found() {
+    assert!(first_violation("mute-left-out", "elections", "producer-order", 3_000).is_some());
+}

@@ -1,0 +1,51 @@
+//! The figures that show whether a guided search is still reaching new states, so that a user knows when to stop it.
+
+use super::report::{number, trials};
+use serde::{Deserialize, Serialize};
+
+/// The number of abstract states that a guided search has reached, and how many of them recently.
+#[derive(Copy, Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// The number of known states. For several parts, the highest number of any part.
+    pub states: u64,
+    /// The number of those states that came from a saved corpus.
+    pub restored: u64,
+    /// The number of trials in about the last tenth of the search.
+    pub recent_trials: u64,
+    /// The number of states that those trials were the first to reach.
+    pub recent_states: u64,
+}
+
+/// A search that needs more trials than this for each new state has nearly stopped reaching any.
+const TRIALS_PER_STATE: u64 = 1_000;
+
+impl Progress {
+    /// Adds the figures of another part of the search.
+    pub fn add(&mut self, other: &Progress) {
+        self.states = self.states.max(other.states);
+        self.restored = self.restored.max(other.restored);
+        self.recent_trials += other.recent_trials;
+        self.recent_states += other.recent_states;
+    }
+
+    /// Formats the figures for the summary of a search.
+    pub fn text(&self) -> String {
+        let restored = match self.restored {
+            0 => String::new(),
+            restored => format!(", {} of them from the saved corpus", number(restored)),
+        };
+        let advice = match self.recent_states * TRIALS_PER_STATE >= self.recent_trials {
+            true => "the search still reaches new states, so a longer search may find more",
+            false => {
+                "the search rarely reaches a new state; another profile is more likely to find something new"
+            }
+        };
+        format!(
+            "\n{states} distinct cluster states reached{restored}; {recent_states} were new in the last {recent_trials}\n\
+             {advice}\n",
+            states = number(self.states),
+            recent_states = number(self.recent_states),
+            recent_trials = trials(self.recent_trials),
+        )
+    }
+}
