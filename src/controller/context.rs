@@ -8,6 +8,7 @@ use super::replica_state_machine::ReplicaState;
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
+use crate::rules::reassignment::Reassignment;
 use crate::zookeeper::znode::{self, ReplicaAssignment};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -207,7 +208,10 @@ impl ControllerContext {
     }
 
     /// Removes all cached state of a topic.
-    pub fn remove_topic(&mut self, topic: Topic) {
+    pub fn remove_topic(&mut self, topic: Topic, rule: Reassignment) {
+        if !rule.keeps_target_of_deleted_topic() {
+            self.being_reassigned.retain(|partition, _| partition.topic != topic);
+        }
         self.topics.remove(&topic);
         self.topic_ids.remove(&topic);
         self.metadata_epochs.retain(|partition, _| partition.topic != topic);

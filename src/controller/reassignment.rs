@@ -208,8 +208,10 @@ impl KafkaController {
     }
 
     fn begin_reassignment(&mut self, partition: TopicPartition, target: Vec<BrokerId>) {
+        // A broker restart can resume the deletion of a topic that is being reassigned. Up to 2.3 the controller then
+        // keeps the reassignment in memory, but cannot continue it.
+        let Some(before) = self.context.assignments.get(&partition).cloned() else { return };
         self.mark_ineligible([partition.topic]);
-        let before = self.context.assignments[&partition].clone();
         let rule = self.era.rules.reassignment;
         let moving = rule.moving(&before, &target);
         self.context.being_reassigned.insert(partition, target.clone());

@@ -486,6 +486,26 @@ fn a_new_controller_resumes_a_reassignment() {
 }
 
 #[test]
+fn a_reassignment_of_a_deleted_topic_is_not_resumed() {
+    for (era, kept) in [("2.1", 1), ("2.8", 0)] {
+        let mut rig = Rig::new(era, 3);
+        rig.assign("t", &[&[1, 2]]);
+        let mut rig = rig.started();
+        reassign(&mut rig, "t-0", &[1, 3]);
+        rig.zk.put("/admin/delete_topics/t", ZnodeData::Empty);
+        // The restart of broker 2 resumes the deletion, and the restart of broker 3 resumes the reassignment.
+        for broker in [2, 3] {
+            rig.unregister(broker);
+            rig.settle();
+            rig.register(broker);
+            rig.settle();
+            assert!(rig.zk.get("/brokers/topics/t").is_none(), "{era}: {:#?}", rig.notes);
+            assert_eq!(rig.controller.context.being_reassigned.len(), kept, "{era}");
+        }
+    }
+}
+
+#[test]
 fn a_reassignment_of_an_unknown_partition_is_removed_from_the_znode() {
     for era in ["1.1", "2.8"] {
         let mut rig = Rig::new(era, 3).started();

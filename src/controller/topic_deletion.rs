@@ -109,7 +109,7 @@ impl KafkaController {
             }
             DeletionStep::TreeListed(path) => self.delete_tree(path, &outcome[0]),
             DeletionStep::DeleteZnode(path) => self.write(vec![calls::delete(path)], Step::Done, w),
-            DeletionStep::Completed(topic) => self.context.remove_topic(topic),
+            DeletionStep::Completed(topic) => self.context.remove_topic(topic, self.era.rules.reassignment),
         }
     }
 

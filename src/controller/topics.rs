@@ -46,7 +46,7 @@ impl KafkaController {
                 let new: Vec<Topic> = topics.difference(&self.context.topics).copied().collect();
                 let gone: Vec<Topic> = self.context.topics.difference(&topics).copied().collect();
                 for topic in gone {
-                    self.context.remove_topic(topic);
+                    self.context.remove_topic(topic, self.era.rules.reassignment);
                 }
                 self.context.topics = topics;
                 let reads = new.iter().map(|topic| calls::get(topic_path(*topic), true)).collect();

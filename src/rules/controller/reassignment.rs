@@ -59,6 +59,15 @@ impl Reassignment {
         }
     }
 
+    /// Returns whether the controller keeps the target replicas apart from the assignment. The target then outlives a
+    /// deletion of the topic, and applies to a new topic with the same name.
+    pub(crate) fn keeps_target_of_deleted_topic(self) -> bool {
+        match self {
+            Reassignment::InPhases => true,
+            Reassignment::AddingAndRemoving => false,
+        }
+    }
+
     /// Returns whether the reassignment is written to ZooKeeper even if all target replicas are already in the ISR.
     pub fn always_recorded(self) -> bool {
         match self {
