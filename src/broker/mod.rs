@@ -331,6 +331,12 @@ impl Broker {
         self.data.replicas.is_offline(partition) && self.data.replicas.partition(partition).is_none()
     }
 
+    /// Returns whether the log directory of this partition's replica has failed. Unlike [`Broker::is_replica_offline`],
+    /// this also holds for the failure that halts the broker.
+    pub fn has_failed_directory(&self, partition: TopicPartition) -> bool {
+        self.is_replica_offline(partition) || self.data.replicas.is_in_fatal_directory(partition)
+    }
+
     /// Returns whether the broker has two logs for this partition, because it found logs with different topic ids at
     /// start-up. The broker keeps both until the cluster metadata shows which one belongs to a deleted topic.
     pub fn has_two_logs(&self, partition: TopicPartition) -> bool {

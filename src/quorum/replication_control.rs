@@ -36,7 +36,8 @@ impl QuorumController {
         set.unwrap_or(self.config.topic_defaults.min_insync_replicas).min(replicas)
     }
 
-    pub(super) fn allows_unclean(&self, topic: Topic) -> bool {
+    /// Returns whether this controller may elect a replica outside the ISR as the leader of a partition of `topic`.
+    pub fn allows_unclean(&self, topic: Topic) -> bool {
         let set = self.topic_setting(topic, "unclean.leader.election.enable").map(parse_boolean);
         let allowed = set.unwrap_or(self.config.topic_defaults.unclean_leader_election);
         self.era.rules.unclean_election.is_allowed(allowed)

@@ -304,7 +304,9 @@ impl Ledger {
                 let batch = base_offset.and_then(|offset| {
                     let ghost = history.get(*partition)?;
                     let seen = ghost.replica_of(*broker)?;
-                    let there = holding(&seen.batches, offset).copied();
+                    // Retention may have deleted the batch while the response was delayed.
+                    let deleted = || ghost.committed_with(offset).filter(|_| offset < seen.start);
+                    let there = holding(&seen.batches, offset).copied().or_else(|| Some(deleted()?.batch));
                     // Find the batch that the acknowledgement refers to. For an idempotent producer, take the batch at
                     // the acknowledged offset in the leader's log, even if an earlier leader appended it: the request
                     // may have been a retry. Do not take a batch that is known to come from another producer.

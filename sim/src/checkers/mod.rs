@@ -473,6 +473,7 @@ impl Checks {
             for (_, partition) in observed.marks.iter().filter(|(marked, _)| *marked == node) {
                 self.history.on_last_mark(node, *partition, broker, nodes, observed.at);
             }
+            self.history.on_broker_exit(node, broker);
         }
         for (node, life) in observed.lives {
             self.history.on_process_event(*node, *life, nodes);

@@ -1,9 +1,10 @@
-//! Tests four kinds of correct behaviour that the property checkers must not report as a violation:
+//! Tests five kinds of correct behaviour that the property checkers must not report as a violation:
 //!
 //! - a consume-transform-produce loop (`transform`) with slow processing,
 //! - a static group member that restarts in a new process,
 //! - operator commands that have caused false alarms in randomly generated test runs,
-//! - records and offsets that compaction, expiry or a power failure has removed.
+//! - records and offsets that compaction, expiry or a power failure has removed,
+//! - records that a change of leader has removed, as the settings allow.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
@@ -368,4 +369,91 @@ fn a_round_of_compaction_may_finish_with_an_earlier_delete_retention() {
     for delay in 376..=382 {
         assert_eq!(violations(&text.replace("DELAY", &delay.to_string())), [""; 0], "{delay} ms");
     }
+}
+
+/// Returns a scenario with two brokers whose default allows unclean elections.
+fn with_unclean_elections(steps: &str) -> String {
+    format!(
+        r#"{{ "title": "Unclean elections", "cluster": {{ "brokers": 2, "controllers": 1,
+        "settings": {{ "unclean.leader.election.enable": true, "broker.session.timeout.ms": 3000,
+            "broker.heartbeat.interval.ms": 500 }},
+        "topics": {{ "t": {{ "assignment": [[0, 1]] }} }} }},
+        "steps": [{steps}], "verdicts": {{ "4.4": "holds" }} }}"#
+    )
+}
+
+#[test]
+fn an_unclean_election_is_allowed_while_all_brokers_are_down() {
+    let steps = r#"{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "reassign": { "t-0": [0] } }, { "run_for": "1s" }, { "kill": "broker-0" },
+        { "reassign": { "t-0": [1] } }, { "run_for": "1500ms" }, { "kill": "broker-1" },
+        { "fence": "broker-0" }, { "run_for": "100ms" }, { "expect": { "state": { "of": "t-0", "leader": 1 } } },
+        { "restart": "broker-0" }, { "restart": "broker-1" }, { "run_for": "10s" }"#;
+    assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
+}
+
+#[test]
+fn an_uncleanly_elected_broker_may_learn_of_its_election_after_it_was_fenced() {
+    let steps = r#"{ "kill": "broker-1" }, { "fence": "broker-1" },
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "kill": "broker-0" }, { "fence": "broker-0" }, { "restart": "broker-1" },
+        { "run_until": { "state": { "of": "t-0", "leader": 1 } } }, { "pause": "broker-1" }, { "run_for": "100ms" },
+        { "cut": { "from": "broker-1", "to": "controller-101" } }, { "fence": "broker-1" }, { "run_for": "100ms" },
+        { "resume": "broker-1" }, { "consume": { "from": "t-0", "start": "earliest" } },
+        { "produce": { "to": "t-0", "values": ["m2", "m3"], "every": "1s" } }, { "run_until": { "read": "m3" } }"#;
+    assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
+}
+
+#[test]
+fn a_full_disk_may_interrupt_the_truncation_of_a_follower() {
+    let steps = r#"{ "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0", "response": true } },
+        { "produce": { "to": "t-0", "value": "m1", "acks": 1 } }, { "run_until": { "acked": "m1" } },
+        { "hold": { "api": "Fetch", "from": "broker-0", "to": "broker-1" } }, { "fence": "broker-0" },
+        { "run_for": "1s" }, { "disk": { "at": "broker-0", "fault": "full" } }, { "release": "all" },
+        { "run_for": "2s" }, { "disk": { "at": "broker-0", "fault": "mended" } }, { "restart": "broker-0" },
+        { "run_for": "10s" }"#;
+    assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
+}
+
+#[test]
+fn a_deposed_leader_may_delete_its_replica_before_its_acknowledgement_arrives() {
+    let steps = r#"{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "cut": { "from": "broker-1", "to": "broker-0" } }, { "fence": "broker-1" }, { "run_for": "2s" },
+        { "cut": { "from": "broker-0", "to": "controller-101" } }, { "fence": "broker-0" },
+        { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } },
+        { "hold": { "api": "Produce", "response": true } }, { "produce": { "to": "t-0", "value": "m2" } },
+        { "reassign": { "t-0": [1] } }, { "run_for": "1s" }, { "heal": { "from": "broker-0", "to": "controller-101" } },
+        { "run_for": "5s" }, { "release": "all" }, { "run_until": { "acked": "m2" } }"#;
+    assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
+}
+
+#[test]
+fn a_deposed_leader_may_delete_its_replica_before_its_end_offset_arrives() {
+    let steps = r#"{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "cut": { "from": "broker-1", "to": "broker-0" } }, { "fence": "broker-1" }, { "run_for": "2s" },
+        { "cut": { "from": "broker-0", "to": "controller-101" } }, { "fence": "broker-0" },
+        { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } },
+        { "produce": { "to": "t-0", "value": "m2" } }, { "run_until": { "acked": "m2" } },
+        { "hold": { "api": "ListOffsets", "response": true } }, { "consume": { "from": "t-0", "start": "latest" } },
+        { "reassign": { "t-0": [1] } }, { "run_for": "1s" }, { "heal": { "from": "broker-0", "to": "controller-101" } },
+        { "run_for": "5s" }, { "release": "all" }, { "run_for": "1s" }"#;
+    assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
+}
+
+/// The broker has also truncated another record at the same offset, which the acknowledgement does not refer to.
+#[test]
+fn retention_may_delete_a_record_before_its_acknowledgement_arrives() {
+    let text = r#"{ "title": "Retention", "cluster": { "brokers": 2, "controllers": 1,
+        "settings": { "log.retention.check.interval.ms": 1000, "log.retention.ms": 1000 },
+        "clients": { "producer-1": { "acks": 1 }, "producer-2": {} },
+        "topics": { "t": { "assignment": [[0, 1]] } } },
+        "steps": [{ "run_for": "30s" }, { "hold": { "api": "Fetch", "from": "broker-1", "as": "fetch" } },
+        { "run_for": "1s" }, { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "hold": { "api": "Produce", "as": "request" } },
+        { "produce": { "to": "t-0", "value": "m2", "by": "producer-2" } }, { "fence": "broker-0" },
+        { "run_for": "1s" }, { "release": "fetch" }, { "run_for": "3s" }, { "elect_preferred": "t-0" },
+        { "run_for": "1s" }, { "hold": { "api": "Produce", "response": true } }, { "release": "request" },
+        { "run_for": "3s" }, { "release": "all" }, { "run_until": { "acked": "m2" } }],
+        "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
 }

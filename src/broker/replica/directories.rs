@@ -372,6 +372,11 @@ impl ReplicaManager {
         self.timers.set(TimerKey::FailedDirectories, Time::ZERO);
     }
 
+    /// Returns whether this partition's replica is in the log directory whose failure halts the broker.
+    pub(in crate::broker) fn is_in_fatal_directory(&self, tp: TopicPartition) -> bool {
+        self.directories.fatal.is_some_and(|(directory, _)| self.directory_of_replica(tp) == Some(directory))
+    }
+
     /// Returns the partitions whose log is in the log directory `directory`. Future logs do not count.
     pub(super) fn replicas_in(&self, directory: usize) -> Vec<TopicPartition> {
         let inside = self.partitions.values().filter(|replica| self.directory_of(&replica.log) == directory);

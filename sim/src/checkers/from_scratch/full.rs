@@ -377,11 +377,12 @@ fn lacks<'a>(ghost: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = Ba
     ghost.committed.iter().map(|old| &old.batch).filter(lacked).copied()
 }
 
-/// Panics if a leader's high watermark has passed a batch that is not in the committed log.
+/// Panics if a leader's high watermark has passed a batch that is not in the committed log. The committed log does not
+/// track a batch that reuses a deleted offset after an unclean election (see `docs/known-flaws.md`).
 fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
     let passed = leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark);
-    for batch in passed.filter(|batch| batch.last_offset >= ghost.deleted) {
+    for batch in passed.filter(|batch| batch.base_offset >= ghost.deleted) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
         assert_eq!(
             committed.peek(),

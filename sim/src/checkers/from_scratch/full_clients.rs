@@ -18,7 +18,7 @@ use crate::record_name::RecordName;
 use crate::world::nodes::Nodes;
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,9 +26,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What one consumer has read from one partition. The three values are:
 ///
 /// 1. The consumer's position.
-/// 2. The base offset and CRC of the last batch that the consumer read.
+/// 2. The base offset, leader epoch and CRC of the last batch that the consumer read.
 /// 3. Whether some leader's log has lacked that batch at any time since the consumer read it.
-type ReaderState = (Offset, (Offset, u32), bool);
+type ReaderState = (Offset, (Offset, LeaderEpoch, u32), bool);
 
 /// Test-only state for verifying the client-side checkers. It stores every result that clients returned to their
 /// applications (`Delivery`), and the violations found in those results. Tests use it to recompute what the checkers
@@ -130,7 +130,8 @@ impl ClientResults {
                     if let Delivery::Polled { partition, position, batches, .. } = delivery
                         && let Some(last) = batches.last()
                     {
-                        let last = (last.header.base_offset, last.header.crc);
+                        let last =
+                            (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
                         self.positions.insert((*node, *partition), (*position, last, false));
                     }
                     if !no_silent_gap::reads_committed(nodes, *node) {
@@ -206,7 +207,7 @@ impl ClientResults {
                 nodes.brokers().filter_map(|(node, of)| Some((node, nodes.replica(of, *partition)?)));
             *left = replicas.into_iter().any(|(node, view)| {
                 let leads = view.role == Role::Leader || ghost.appenders.iter().any(|(_, by)| *by == node);
-                let holds = |batch: &BatchInfo| (batch.base_offset, batch.crc) == *last;
+                let holds = |batch: &BatchInfo| (batch.base_offset, batch.epoch, batch.crc) == *last;
                 let is_compacted = checks.history.lives.get(*partition).is_some_and(LogLife::is_compacted);
                 let logical =
                     ghost.replica(node).filter(|_| is_compacted).map(|seen| seen.batches.iter().any(holds));

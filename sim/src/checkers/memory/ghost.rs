@@ -363,6 +363,11 @@ impl CommittedLog {
             && !self.lost.iter().any(|(old, _)| old.batch == *batch)
     }
 
+    /// Returns whether `node` has removed a batch at `offset` for which [`Self::is_of_a_deposed_leader`] holds.
+    pub(in crate::checkers) fn has_dropped_as_deposed_leader(&self, node: NodeId, offset: Offset) -> bool {
+        self.cut_at(node, offset).any(|drop| self.is_of_a_deposed_leader(&drop.batch))
+    }
+
     /// Returns whether the broker on `node` has appended a batch as the partition's leader in leader epoch `epoch`.
     pub fn has_led(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.appenders.iter().rev().any(|known| *known == (epoch, node))

@@ -21,7 +21,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
 use kafka::zookeeper::znode::{ZnodeData, topic_path};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Describes how one simulation event changed a replica of a partition: for example its log, its role or its ISR.
@@ -78,6 +78,9 @@ pub struct History {
     /// The partitions for which an external client has requested an unclean election that may still happen. `None`
     /// stands for all partitions. Each entry has the number of such requests.
     unclean_requests: BTreeMap<Option<TopicPartition>, u64>,
+    /// The followers whose log directory has failed since they were last observed. The failure may have interrupted a
+    /// truncation, so their logs may be shorter than observed.
+    failed_followers: BTreeSet<(NodeId, TopicPartition)>,
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
@@ -350,6 +353,22 @@ impl History {
         }
     }
 
+    /// Observes which replicas were in a failed log directory when the broker's process ended. Call this function
+    /// before passing the end of the process to [`History::on_process_event`].
+    pub(in crate::checkers) fn on_broker_exit(&mut self, node: NodeId, broker: &Broker) {
+        let partitions = self.ghosts.values().map(|ghost| ghost.partition);
+        let failed: Vec<_> = partitions.filter(|partition| broker.has_failed_directory(*partition)).collect();
+        failed.into_iter().for_each(|partition| self.on_offline(node, partition));
+    }
+
+    /// Observes that the log directory of a replica has failed.
+    fn on_offline(&mut self, node: NodeId, partition: TopicPartition) {
+        let seen = self.get(partition).and_then(|ghost| ghost.replica(node));
+        if seen.is_some_and(|seen| matches!(seen.role, Role::Follower(_))) {
+            self.failed_followers.insert((node, partition));
+        }
+    }
+
     /// Updates the checkers' state when a broker turns out to have no replica of a partition. Either the broker has
     /// deleted the replica, or its replica belongs to a deleted topic with the same name.
     #[cold]
@@ -361,6 +380,9 @@ impl History {
         nodes: &Nodes,
         at: Time,
     ) {
+        if broker.is_replica_offline(partition) {
+            self.on_offline(node, partition);
+        }
         if broker.is_replica_offline(partition) || broker.has_two_logs(partition) {
             // The replica's log still exists, but the broker does not use it: its log directory has failed, or the
             // broker has loaded the log of a deleted topic first. Treat the replica as if its broker were down.
@@ -452,19 +474,28 @@ impl History {
             view.log.end_offset() == Offset::ZERO
                 && ghost.out.iter().any(|(out, epoch)| *out == seen.broker && *epoch >= seen.leader_epoch)
         };
-        let lost_over_restart =
-            if restarted && seen.life > 0 && !ghost.damaged.contains(&node) && !was_removed() {
-                // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
-                // removed the last batches of a log, the log end offset is lower after a restart although nothing was
-                // lost.
-                let life = self.lives.get(partition);
-                let is_stored =
-                    |batch: &BatchInfo| life.is_none_or(|life| life.cleaned.get(batch) != Some(&true));
-                let stored: Vec<BatchInfo> = dropped.iter().copied().filter(is_stored).collect();
-                restart_keeps::first_lost(&stored, restart_keeps::safe_end(seen), start)
-            } else {
-                None
+        let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
+        let may_be_shorter = || ghost.damaged.contains(&node) || was_removed();
+        let lost_over_restart = if restarted && seen.life > 0 && !may_be_shorter() {
+            // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
+            // removed the last batches of a log, the log end offset is lower after a restart although nothing was
+            // lost.
+            let life = self.lives.get(partition);
+            let is_stored =
+                |batch: &BatchInfo| life.is_none_or(|life| life.cleaned.get(batch) != Some(&true));
+            // A truncation that a directory failure has interrupted explains only the loss of uncommitted batches.
+            let is_needed = |batch: &BatchInfo| {
+                let index = ghost.committed.partition_point(|old| old.batch.base_offset < batch.base_offset);
+                let is_committed = ghost.committed.get(index).is_some_and(|old| old.batch == *batch);
+                !may_have_truncated
+                    || is_committed && (ghost.deleted..seen.high_watermark).contains(&batch.last_offset)
             };
+            let stored: Vec<BatchInfo> =
+                dropped.iter().copied().filter(is_stored).filter(is_needed).collect();
+            restart_keeps::first_lost(&stored, restart_keeps::safe_end(seen), start)
+        } else {
+            None
+        };
         let leads_on = !role_changed && view.role == Role::Leader;
         let came = view.maximal_isr.iter().copied().filter(|member| !seen.maximal_isr.contains(member));
         let admitted = came.filter(|_| leads_on).collect();
@@ -494,7 +525,8 @@ impl History {
         if view.role == Role::Leader {
             ghost.set_minimum(view.min_insync_replicas);
         }
-        if ghost.unclean_pending && ghost.current_leader() == Some(index) {
+        // The elected broker may already be behind the controller's leader epoch when it learns of its election.
+        if ghost.unclean_pending && view.role == Role::Leader && Some(view.leader_epoch) >= ghost.unclean {
             let from = ghost.common_prefix(index);
             ghost.follow(index, from, Some(Declared::UncleanElection), at);
             ghost.unclean_pending = false;
@@ -521,7 +553,7 @@ impl History {
 }
 
 /// Returns whether an unclean election is allowed: by an operator's command, or by `unclean.leader.election.enable` in
-/// the topic's settings or a running broker's defaults.
+/// the topic's settings or in the defaults of a running broker or KRaft controller.
 fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
     let allows = |slot: &NodeSlot| matches!(&*slot.process, Process::Operator(operator) if operator.has_allowed_loss(partition));
     if nodes.slots.iter().any(allows) {
@@ -530,7 +562,11 @@ fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
     let settings = nodes.control_plane().topic_settings(partition.topic);
     match settings.get("unclean.leader.election.enable") {
         Some(value) => value.trim().eq_ignore_ascii_case("true"),
-        None => nodes.brokers().any(|(_, broker)| broker.allows_unclean_elections()),
+        None => {
+            let mut controllers = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
+            nodes.brokers().any(|(_, broker)| broker.allows_unclean_elections())
+                || controllers.any(|(controller, _)| controller.allows_unclean(partition.topic))
+        }
     }
 }
 

@@ -49,10 +49,10 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
         // committed records may be incomplete.
         || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
         // Do not report an acknowledgement from a leader that an unclean election has replaced, if that broker has
-        // since truncated the record.
-        || ghost.replica_of(*broker).is_some_and(|seen| {
-            ghost.cut_at(seen.node, *offset).any(|drop| ghost.is_of_a_deposed_leader(&drop.batch))
-        })
+        // since truncated the record or deleted its replica.
+        || ghost.replica_of(*broker).map(|seen| seen.node).or_else(|| context.nodes.broker_node(*broker)).is_some_and(
+            |node| ghost.has_dropped_as_deposed_leader(node, *offset),
+        )
     {
         return;
     }

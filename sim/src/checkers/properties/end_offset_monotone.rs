@@ -4,6 +4,7 @@
 
 use super::history::{CommittedLog, History, Seen};
 use super::{Context, PropertyInfo, PropertyKind};
+use kafka::broker::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
@@ -74,7 +75,15 @@ pub(in crate::checkers) fn check(
     history: &History,
     context: &mut Context<'_>,
 ) {
-    if let Some(ghost) = history.get(partition).filter(|ghost| offset > committed_end(ghost)) {
+    // A leader that an unclean election has replaced may have removed its records while its response was delayed.
+    let is_from_deposed_leader = |ghost: &CommittedLog| {
+        let leads_again = |seen: &Seen| seen.role == Role::Leader && Some(seen.leader_epoch) >= ghost.unclean;
+        let node = context.nodes.broker_node(broker);
+        node.is_some_and(|node| ghost.has_dropped_as_deposed_leader(node, offset + -1))
+            && !ghost.replica_of(broker).is_some_and(leads_again)
+    };
+    let is_too_high = |ghost: &&CommittedLog| offset > committed_end(ghost) && !is_from_deposed_leader(ghost);
+    if let Some(ghost) = history.get(partition).filter(is_too_high) {
         let client = context.nodes.name(node).to_owned();
         let end = committed_end(ghost);
         context.find(&INFO, ghost, offset, || {

@@ -13,7 +13,7 @@ use super::{Context, Handed, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -43,8 +43,9 @@ pub(in crate::checkers) struct ResetForCause {
 pub(in crate::checkers) struct Reader {
     /// The consumer's position.
     pub position: Offset,
-    /// The base offset and CRC of the last batch that the consumer received.
-    pub last: (Offset, u32),
+    /// The base offset, leader epoch and CRC of the last batch that the consumer received. A producer's retry can
+    /// put the same bytes at the same offset in another leader epoch.
+    pub last: (Offset, LeaderEpoch, u32),
     /// Whether a reset of the consumer's position is justified. This becomes true once some leader's log lacks the
     /// batch `last` or ends before `position`. Only the time since the consumer read `last` counts.
     pub has_cause: bool,
@@ -117,7 +118,7 @@ impl ResetForCause {
             Delivery::Polled { partition, position, batches, .. } => {
                 let Some(last) = batches.last() else { return };
                 let Some(ghost) = history.get(*partition) else { return };
-                let last = (last.header.base_offset, last.header.crc);
+                let last = (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
                 let reader = Reader { position: *position, last, has_cause: false };
                 let reader = Reader { has_cause: has_cause(&reader, ghost), ..reader };
                 Arc::make_mut(&mut self.readers).insert((node, *partition), reader);
@@ -167,8 +168,8 @@ fn may_be_leader(seen: &Seen, ghost: &CommittedLog) -> bool {
 
 /// Returns whether a replica's log has the last batch that the consumer read, and reaches the consumer's position.
 fn has_position(seen: &Seen, reader: &Reader) -> bool {
-    let (offset, crc) = reader.last;
+    let (offset, epoch, crc) = reader.last;
     reader.position <= seen.end
         && seen.start <= offset
-        && find(&seen.batches, offset).is_some_and(|batch| batch.crc == crc)
+        && find(&seen.batches, offset).is_some_and(|batch| (batch.epoch, batch.crc) == (epoch, crc))
 }

@@ -24,8 +24,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 0, 0),
     source: "KAFKA-3968",
-    excused: "the property does not apply to: a damaged disk; records that were truncated or deleted on \
-         purpose",
+    excused: "the property does not apply to: a damaged disk; the uncommitted records of a follower whose log \
+         directory has failed; records that were truncated or deleted on purpose",
 };
 
 #[inline]

@@ -190,3 +190,24 @@ fn a_later_read_from_a_deposed_leader_may_differ_only_after_an_unclean_election(
         assert_eq!(found.contains(&"offset-unique"), !may_differ, "{unclean:?}: {found:?}");
     }
 }
+
+#[test]
+fn a_deleted_batch_may_be_committed_again_only_after_an_unclean_election() {
+    for (unclean, deleted, is_reported) in [(Some(1), 1, false), (None, 1, true), (Some(1), 0, true)] {
+        let mut small = Small::new(["a0 b1 a1"; 3], 1, 3).commit("a0 b1 a1");
+        small.ledger.once_for_all = true;
+        (small.ghost().unclean, small.ghost().deleted) = (unclean.map(LeaderEpoch), Offset(deleted));
+        let found = small.change(1, |change| change.committed_from = 2);
+        assert_eq!(found.contains(&"exactly-once-append"), is_reported, "{unclean:?}, {deleted}: {found:?}");
+    }
+}
+
+#[test]
+fn a_position_may_be_reset_if_the_leader_has_the_last_batch_in_another_epoch() {
+    for (read, is_reported) in [("a0", false), ("a1", true)] {
+        let mut small = Small::new(["a1"; 3], 1, 1).commit("a1");
+        small.deliver(5, &polled(0, read, 1));
+        let reset = Delivery::PositionReset { partition: partition(), from: Some(Offset(1)), to: Offset(0) };
+        assert_eq!(small.deliver(5, &reset).contains(&"reset-for-cause"), is_reported, "{read}");
+    }
+}
