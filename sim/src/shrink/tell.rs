@@ -51,8 +51,9 @@ pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let seeds = count_reproducing_seeds(&mut scenario, release, of_seeds, bench.crew);
     if seeds < of_seeds {
         let (seed, last) = (scenario.seed.unwrap_or(0), of_seeds - 1);
+        let own = if seed <= last { "including" } else { "and with" };
         scenario.about.push(format!(
-            "The failure depends on the seed. It occurs with {seeds} of the seeds 0 to {last}, including seed {seed}."
+            "The failure depends on the seed. It occurs with {seeds} of the seeds 0 to {last}, {own} seed {seed}."
         ));
     }
     Shrunk {
@@ -234,13 +235,13 @@ fn ready(scenario: &Scenario, release: Release) -> Option<ValidScenario> {
     validate(parsed, Some(&Era::of(release)), &[]).ok()
 }
 
-/// Runs the scenario in a release and returns the result. Returns `None` if a scenario file's `verdicts` section cannot
-/// express that result.
+/// Runs the scenario in a release and returns the result. Returns `None` if the release cannot run the scenario, or
+/// an `expect` step fails.
 fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> {
     let ready = ready(scenario, release)?;
     let era = ready.asked.as_ref().expect("the scenario was validated for a release");
     let result = run(&ready, era, seed, false).ok()?;
-    (result.unmet.is_none() && result.nameless_losses == 0).then_some(result.verdict)
+    result.unmet.is_none().then_some(result.verdict)
 }
 
 /// Returns the result (violated properties and lost records) of running the scenario in each of `releases`.

@@ -137,6 +137,25 @@ fn a_diverging_fetch_shrinks() {
     shrinks("truncation/diverging-fetch.json", "2.8.0");
 }
 
+#[test]
+fn a_shrunk_scenario_expects_the_loss_of_generated_records() {
+    let text = r#"{ "title": "Generated records",
+        "cluster": { "brokers": 2, "controllers": 1, "topics": { "t": { "assignment": [[0, 1]] } } },
+        "steps": [{ "hold": { "api": "Fetch", "from": "broker-1" } }, { "run_for": "1s" },
+            { "produce": { "to": "t-0", "count": 2, "size": 20, "acks": 1 } }, { "run_for": "1s" },
+            { "fence": "broker-0" }, { "run_for": "1s" }, { "release": "all" }, { "run_for": "3s" }],
+        "verdicts": { "4.4": "holds" } }"#;
+    let read = |text: &str| {
+        let ready = parse(Source::of("generated.json", text)).and_then(|parsed| validate(parsed, None, &[]));
+        ready.unwrap_or_else(|problem| panic!("{problem}"))
+    };
+    let ready = read(text);
+    let case = Case::of(ready.scenario(), &ready.eras[0], 0);
+    let order = Order { case, failure: None, most_tries: 0, go_on: &mut |_: &_| true };
+    let shrunk = read(&write(&shrink(order, &Alone).expect("the run loses records").scenario));
+    assert_eq!(shrunk.verdict(&ready.eras[0]).expect("4.4 has an expected result").loses, ["1 batch"]);
+}
+
 fn trial(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     command.env("NO_COLOR", "1").args(arguments).output().expect("the command runs")
