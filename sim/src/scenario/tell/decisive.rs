@@ -103,7 +103,7 @@ impl Deciding {
             }
             Known::Chance => {
                 format!(
-                    "the result in Kafka {kafka_release} differs only by chance: see \
+                    "the result in Kafka {kafka_release} may differ only by chance: see \
                      `trial run {file} --seeds 0..{SEEDS_TO_SEE}`"
                 )
             }
@@ -122,7 +122,8 @@ impl Deciding {
         let file = &ready.parsed.source.name;
         let explanation = match self.known {
             Known::Chance => format!(
-                "the result depends on the seed, not on the release: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
+                "the result depends on the seed, and {SAMPLED_SEEDS} seeds do not show that the release matters: see \
+                 `trial run {file} --seeds 0..{SEEDS_TO_SEE}`. For a rare failure, use `trial why`."
             ),
             _ if self.rules.is_empty() => {
                 "the results differ, but no change in Kafka's behaviour was found to cause this. \
