@@ -11,7 +11,7 @@ use crate::explore::found::{Found, titled};
 use crate::explore::guided::{GuidedSearch, Store};
 use crate::explore::parts::Part;
 use crate::explore::report;
-use crate::explore::search::Summary;
+use crate::explore::search::{FIRST_SEED, Summary};
 use crate::explore::trial::{Failure, Outcome, Question};
 use crate::processors::Threads;
 use crate::scenario::problem::Problem;
@@ -48,6 +48,13 @@ impl<'a> Guided<'a> {
                 out.error(&format!(
                     "note: {left_out} saved runs are left out, because this version of Trial generates other \
                      clusters from their seeds\n"
+                ));
+            }
+            let (seed, first) = (arguments.seed, search.first_trial());
+            if seed != FIRST_SEED && seed != first {
+                out.error(&format!(
+                    "warning: the search starts at trial {first}, not at `--seed {seed}`, because the corpus \
+                     already covers the lower trial numbers\n"
                 ));
             }
         }

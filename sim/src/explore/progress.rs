@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The number of abstract states that a guided search has reached, and how many of them recently.
 #[derive(Copy, Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Progress {
-    /// The number of known states. For several parts, the highest number of any part.
+    /// The number of known states.
     pub states: u64,
     /// The number of those states that came from a saved corpus.
     pub restored: u64,
@@ -20,12 +20,12 @@ pub(crate) struct Progress {
 const TRIALS_PER_STATE: u64 = 1_000;
 
 impl Progress {
-    /// Adds the figures of another part of the search.
+    /// Takes the figures of another part of the search, if that part knows more states. Parts reach many of the same
+    /// states, so their figures cannot be summed.
     pub fn add(&mut self, other: &Progress) {
-        self.states = self.states.max(other.states);
-        self.restored = self.restored.max(other.restored);
-        self.recent_trials += other.recent_trials;
-        self.recent_states += other.recent_states;
+        if other.states > self.states {
+            *self = *other;
+        }
     }
 
     /// Formats the figures for the summary of a search.
@@ -36,6 +36,9 @@ impl Progress {
         };
         let advice = match self.recent_states * TRIALS_PER_STATE >= self.recent_trials {
             true => "the search still reaches new states, so a longer search may find more",
+            false if self.recent_trials < TRIALS_PER_STATE => {
+                "there were too few trials to tell whether a longer search reaches new states"
+            }
             false => {
                 "the search rarely reaches a new state; another profile is more likely to find something new"
             }

@@ -59,12 +59,18 @@ fn a_search_continues_from_the_corpus_of_all_parts() {
     assert_eq!(count(&second, "restored"), count(&first, "states"));
     let sum = text(&trial(directory.path(), "sum round-1").stdout);
     assert!(sum.contains("24 trials") && sum.contains("distinct cluster states reached"), "{sum}");
+    let sum: Value =
+        serde_json::from_slice(&trial(directory.path(), "sum round-1 --format json").stdout).unwrap();
+    assert_eq!(sum["guided"], second["guided"], "the sum has the figures of the part with the most states");
 
     // The same command does not repeat its trials when it runs again.
     let [third, fourth] = [(); 2].map(|()| run("--corpus corpus"));
     assert_eq!(count(&third, "restored"), count(&second, "states"));
     assert!(count(&fourth, "states") > count(&third, "states"));
     assert_ne!(third["hash"], fourth["hash"]);
+    let low =
+        trial(directory.path(), "explore --guided --property bounds --trials 1 --corpus corpus --seed 7");
+    assert!(text(&low.stderr).contains("not at `--seed 7`"), "{}", text(&low.stderr));
 
     let blind =
         trial(directory.path(), "explore --era 3.9 --property bounds --trials 24 --part 1/2 --found round-1");
@@ -93,4 +99,16 @@ fn a_corpus_of_another_search_or_a_damaged_one_is_refused_and_kept() {
     }
     std::fs::write(&file, format!("\u{feff}{}", saved.replace('\n', "\r\n"))).unwrap();
     assert!(search(directory.path(), arguments).pop().unwrap()["guided"]["restored"].as_u64().unwrap() > 0);
+}
+
+#[test]
+fn two_running_searches_cannot_save_to_the_same_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let lock = std::fs::File::create(directory.path().join(".part-1.lock")).unwrap();
+    fs4::FileExt::lock(&lock).unwrap();
+    let arguments = "--property bounds --trials 2 --corpus .";
+    let output = trial(directory.path(), &format!("explore --guided {arguments}"));
+    assert_eq!(output.status.code(), Some(2));
+    assert!(text(&output.stderr).contains("a running search already saves"), "{}", text(&output.stderr));
+    assert_eq!(search(directory.path(), &format!("{arguments} --part 2/2")).pop().unwrap()["trials"], 1);
 }

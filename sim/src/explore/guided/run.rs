@@ -19,6 +19,7 @@ use crate::scenario::step::Step;
 use crate::scenario::words::Role;
 use crate::world::World;
 use crate::world::nodes::{Process, Status};
+use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -232,15 +233,13 @@ impl<'a> Run<'a> {
         self.start(steps.map(|step| (Micros::ZERO, step)).collect(), false);
     }
 
-    /// Waits some seconds for the cluster to recover, and restarts brokers that have exited. Returns the run's result
-    /// if the cluster recovers.
+    /// Waits some seconds for the cluster to recover, and restarts brokers and controllers that have exited. Returns
+    /// the run's result if the cluster recovers.
     pub fn await_recovery(&mut self) -> Option<RunResult> {
         let has_group = !self.root.shape.members.is_empty();
         let wait = if has_group { SHORTEST_GROUP_RECOVERY } else { SHORTEST_RECOVERY };
         for _ in 0..OBSERVED_CHECKS {
-            let restarts =
-                self.stopped_brokers().map(|broker| (Micros::ZERO, Step::Restart(broker))).collect();
-            self.start(restarts, false);
+            self.restart_stopped_servers();
             self.advance(self.now() + wait, usize::MAX);
             if let Some(result) = self.result_if_recovered() {
                 return Some(result);
@@ -259,6 +258,9 @@ impl<'a> Run<'a> {
         let end = end.min(Time::ZERO + PATIENCE.time - CHECK_INTERVAL);
         if !self.has_failed() {
             self.start(ending, false);
+            // A server that was paused during its shutdown exits only after the ending has resumed it.
+            self.advance(end.min(self.now() + SHORTEST_RECOVERY), usize::MAX);
+            self.restart_stopped_servers();
         }
         while self.now() < end && !self.has_failed() {
             self.advance(end.min(self.now() + CHECK_INTERVAL), usize::MAX);
@@ -269,17 +271,24 @@ impl<'a> Run<'a> {
         self.stepper.result()
     }
 
-    fn stopped_brokers(&self) -> impl Iterator<Item = Role> {
+    fn restart_stopped_servers(&mut self) {
+        let restarts = self.stopped_servers().map(|server| (Micros::ZERO, Step::Restart(server))).collect();
+        self.start(restarts, false);
+    }
+
+    fn stopped_servers(&self) -> impl Iterator<Item = Role> {
         let nodes = &self.world().nodes;
+        let brokers = nodes.broker_nodes().map(|(_, node)| node);
+        let servers: BTreeSet<NodeId> = brokers.chain(nodes.controllers().map(|(node, _)| node)).collect();
         let stopped =
-            nodes.broker_nodes().map(|(_, node)| nodes.slot(node)).filter(|slot| slot.status == Status::Down);
+            servers.into_iter().map(|node| nodes.slot(node)).filter(|slot| slot.status == Status::Down);
         stopped.map(|slot| Role::Node(slot.name.to_string()))
     }
 
     fn result_if_recovered(&self) -> Option<RunResult> {
         let has_group = !self.root.shape.members.is_empty();
         if self.has_failed()
-            || self.stopped_brokers().next().is_some()
+            || self.stopped_servers().next().is_some()
             || has_group && !self.has_group_caught_up()
         {
             return None;

@@ -15,12 +15,14 @@ use crate::kernel::signals::Message;
 use crate::scenario::problem::Problem;
 use crate::scenario::source::Source;
 use crate::scenario::step::Step;
+use fs4::{FileExt, TryLockError};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -41,6 +43,8 @@ pub(crate) struct Store {
     directory: PathBuf,
     /// The file that this process writes.
     own: PathBuf,
+    /// An open file whose lock keeps other processes from writing `own`.
+    _lock: File,
 }
 
 /// The contents of a corpus file.
@@ -81,17 +85,27 @@ struct SavedStart {
 }
 
 impl Store {
-    /// Creates the directory if it does not exist.
+    /// Creates the directory if it does not exist, and reserves the file of this part.
     ///
     /// # Errors
-    /// If the directory cannot be created.
+    /// If the directory cannot be written, or if a running search uses the same file.
     pub fn open(directory: &Path, part: Part) -> Result<Store, Problem> {
-        std::fs::create_dir_all(directory).map_err(|error| {
-            Problem::new(format!("cannot create the directory {}: {error}", directory.display()))
+        let cannot = |error| {
+            Problem::new(format!("cannot write to the directory {}: {error}", directory.display()))
                 .help("`--corpus` takes a directory in which the search can save its runs")
-        })?;
+        };
+        std::fs::create_dir_all(directory).map_err(cannot)?;
+        let lock = File::create(directory.join(format!(".part-{}.lock", part.number))).map_err(cannot)?;
         let own = directory.join(format!("part-{}.{EXTENSION}", part.number));
-        Ok(Store { directory: directory.to_owned(), own })
+        // Other errors are ignored, because some network file systems have no locks.
+        if let Err(TryLockError::WouldBlock) = FileExt::try_lock(&lock) {
+            return Err(Problem::new(format!(
+                "a running search already saves its corpus to {}",
+                own.display()
+            ))
+            .help("give each search its own `--part`, or its own `--corpus` directory"));
+        }
+        Ok(Store { directory: directory.to_owned(), own, _lock: lock })
     }
 
     /// Adds all saved corpora to a search that has not started. Returns the number of saved runs that were left out,

@@ -141,6 +141,20 @@ impl Names {
     /// # Errors
     /// The first name that is defined twice, or the first invalid client.
     pub fn of(scenario: &Scenario) -> Result<Names, Found> {
+        let mut names = Names::of_cluster(scenario)?;
+        names.steps(&scenario.steps, &Path::default().key("steps"))?;
+        Ok(names)
+    }
+
+    /// Returns the names of a valid scenario without those that its steps define. The clients stay, because they all
+    /// start with the cluster.
+    pub(in crate::scenario) fn before_steps(&self, scenario: &Scenario) -> Names {
+        let of_cluster = Names::of_cluster(scenario).expect("the scenario is valid");
+        Names { clients: self.clients.clone(), has_quorum: self.has_quorum, ..of_cluster }
+    }
+
+    /// Collects the names that the scenario's `cluster` defines.
+    fn of_cluster(scenario: &Scenario) -> Result<Names, Found> {
         // Ignore an invalid value of `num.partitions` or `default.replication.factor` here. The error is reported
         // later, when all settings are validated.
         let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
@@ -175,7 +189,6 @@ impl Names {
             let partitions = names.with_defaults(spec).partition_count();
             names.topics.insert(topic.clone(), partitions);
         }
-        names.steps(&scenario.steps, &Path::default().key("steps"))?;
         Ok(names)
     }
 

@@ -5,7 +5,7 @@
 
 use super::{Budget, RunResult, Runner};
 use crate::kernel::signals::Signal;
-use crate::scenario::names::Doers;
+use crate::scenario::names::Names;
 use crate::scenario::source::Path;
 use crate::scenario::step::Step;
 use crate::scenario::validate::ValidScenario;
@@ -34,11 +34,7 @@ impl<'a> Stepper<'a> {
         runner.world.recorder.count_notes();
         runner.boot().ok()?;
         runner.world.kernel.signals = Some(Box::default());
-        let mut names = ready.names.clone();
-        names.values.clear();
-        names.message_rules.clear();
-        names.doers = Doers::default();
-        runner.extended_names = Some(names);
+        runner.extended_names = Some(names_after(ready, &[]));
         let idle_since = runner.world.now();
         Some(Stepper { runner, seed, executed: Vec::new(), idle_since, has_reached_limit: false })
     }
@@ -57,10 +53,9 @@ impl<'a> Stepper<'a> {
     pub fn execute(&mut self, step: &Arc<Step>) -> bool {
         let path = Path::default().key("steps").index(self.executed.len());
         let names = self.runner.extended_names.as_mut().expect("a stepper has its own names");
-        let message_rules = names.message_rules.clone();
         if step.names(names, &path).and_then(|()| step.check(names, &path)).is_err() {
-            // A later `release` step must not refer to this step.
-            names.message_rules = message_rules;
+            // The step may have added record values or message rules. Later steps must not refer to them.
+            *names = names_after(self.runner.ready, &self.executed);
             return false;
         }
         self.executed.push((self.runner.world.now().since(self.idle_since), Arc::clone(step)));
@@ -110,11 +105,58 @@ impl<'a> Stepper<'a> {
     }
 }
 
+/// Returns the names that a step may refer to: those of the scenario's cluster, and those of the executed steps.
+fn names_after(ready: &ValidScenario, executed: &[(Micros, Arc<Step>)]) -> Names {
+    let mut names = ready.names.before_steps(ready.scenario());
+    for (index, (_, step)) in executed.iter().enumerate() {
+        step.names(&mut names, &Path::default().key("steps").index(index))
+            .expect("an executed step is valid");
+    }
+    names
+}
+
 impl Clone for Stepper<'_> {
     fn clone(&self) -> Self {
         let mut runner = self.runner.fork().runner(self.runner.ready, self.runner.era);
         runner.budget = self.runner.budget;
         runner.extended_names.clone_from(&self.runner.extended_names);
         Stepper { runner, executed: self.executed.clone(), ..*self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::parse::parse;
+    use crate::scenario::source::Source;
+    use crate::scenario::validate::validate;
+
+    const SCENARIO: &str = r#"{
+      "title": "Steps that refer to each other",
+      "cluster": { "brokers": 1, "topics": { "t": { "partitions": 1, "replication-factor": 1 } } },
+      "steps": [
+        { "produce": { "to": "t-0", "value": "a" } },
+        { "when": { "acked": "a", "do": [{ "produce": { "to": "t-0", "value": "b" } }] } },
+        { "when": { "acked": "b", "do": [{ "produce": { "to": "t-0", "value": "c" } }] } },
+        { "create_topic": { "topic": "u", "partitions": 1, "replication-factor": 1 } },
+        { "produce": { "to": "u-0", "value": "d" } },
+        { "run_for": "1s" }
+      ],
+      "verdicts": { "3.9": "holds" }
+    }"#;
+
+    /// Executes the steps of [`SCENARIO`] with these indexes, and returns which of them were valid.
+    fn accepted<const N: usize>(indexes: [usize; N]) -> [bool; N] {
+        let ready = parse(Source::of("stepper", SCENARIO)).and_then(|parsed| validate(parsed, None, &[]));
+        let ready = ready.unwrap_or_else(|problem| panic!("{problem}"));
+        let mut stepper = Stepper::boot(&ready, 1, Budget::default()).expect("the cluster starts");
+        indexes.map(|index| stepper.execute(&Arc::new(ready.scenario().steps[index].clone())))
+    }
+
+    #[test]
+    fn a_step_may_refer_only_to_what_executed_steps_have_defined() {
+        assert_eq!(accepted([0, 1, 2, 3, 4]), [true; 5]);
+        assert_eq!(accepted([1, 2]), [false, false], "the rejected step does not produce `b`");
+        assert_eq!(accepted([4, 3, 4]), [false, true, true], "the topic exists only after its step");
     }
 }
