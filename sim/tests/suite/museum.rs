@@ -5,12 +5,11 @@
 //! causes one clear error.
 
 use crate::pages;
-use kafka::era::{Era, Release};
+use kafka::era::{Era, RELEASES, Release};
 use std::path::Path;
 use std::process::{Command, Output};
 use trial::museum::book::{Book, Mutation};
-use trial::museum::fingerprint::fingerprint;
-use trial::museum::flaws::{FLAWS, Mender};
+use trial::museum::flaws::{FLAWS, Flaw, Mender};
 use trial::museum::planted::{found_by, mutations};
 use trial::museum::table::Museum;
 use trial::museum::wing::Wing;
@@ -61,18 +60,54 @@ fn book() -> Book {
     Book::read(&pages::root().join("museum.json")).unwrap_or_else(|problem| panic!("{problem}"))
 }
 
+/// Reads a table of tab-separated values in `tools/`, without its header.
+fn rows_of(file: &str) -> Vec<Vec<String>> {
+    let text = std::fs::read_to_string(pages::root().join("tools").join(file)).expect("the file exists");
+    text.lines().skip(1).map(|line| line.split('\t').map(str::to_owned).collect()).collect()
+}
+
+/// Returns the first release after `searched` without the bug, or else which clusters are free of it.
+fn fixed_in(flaw: &Flaw, searched: Release) -> String {
+    let Mender::Rule(rule, value) = flaw.mended_by else { return flaw.end().to_string() };
+    let has_fix = |release: &&Release| release.is_in(value_of(rule, value).ranges);
+    assert!(!has_fix(&&searched), "{} is fixed in {searched}", flaw.scenario);
+    let mut later = RELEASES.iter().skip_while(|release| **release != searched);
+    later.find(has_fix).expect("a later release has the fix").to_string()
+}
+
 #[test]
-fn the_museum_page_shows_the_results_file() {
-    let book = book();
-    let is_stale = |(wing, release): &(Wing, Release)| {
-        book.rung(*wing, *release).is_some_and(|rung| rung.fingerprint != fingerprint(*wing, *release))
-    };
-    let all = Wing::ALL.into_iter().flat_map(|wing| wing.rungs().into_iter().map(move |rung| (wing, rung)));
-    let museum = Museum { book: &book, stale: all.filter(is_stale).collect() };
-    // The generated table of bugs links to scenario files by paths relative to the repository root. The table goes into
-    // `docs/museum.md`, so prefix those links with `../`.
-    let table = museum.markdown().replace("](scenarios/", "](../scenarios/");
+fn the_museum_page_shows_how_soon_each_bug_is_found() {
+    let (bugs, results) = (rows_of("known-bugs.tsv"), rows_of("time-to-find.tsv"));
+    assert_eq!(bugs.len(), FLAWS.len(), "tools/known-bugs.tsv must list each bug of the catalogue");
+    let mut table = "| bug | issue | searched | fixed in | profile | blind | guided |\n".to_owned();
+    table += "|---|---|---|---|---|---:|---:|\n";
+    for (flaw, bug) in FLAWS.iter().zip(&bugs) {
+        let [scenario, issue, cause, release, profile] = &bug[..] else { panic!("{bug:?}") };
+        assert_eq!((flaw.scenario, flaw.source(), &flaw.key()), (&**scenario, &**issue, cause));
+        let seconds = |search: &str| {
+            let own = results.iter().filter(|result| result[0] == *scenario && result[1] == search);
+            let cell = |result: &Vec<String>| match &*result[3] {
+                "True" => format!("{:.1}", result[4].parse::<f64>().expect("a number")),
+                _ => "-".to_owned(),
+            };
+            let cells: Vec<String> = own.map(cell).collect();
+            if cells.is_empty() { "not measured".to_owned() } else { cells.join(", ") }
+        };
+        let fixed = fixed_in(flaw, Era::parse(release).expect("a release").release);
+        let (title, blind, guided) = (flaw.sentence(), seconds("blind"), seconds("guided"));
+        table += &format!(
+            "| [{title}](../scenarios/{scenario}.json) | {issue} | {release} | {fixed} | {profile} | {blind} | {guided} |\n"
+        );
+    }
     pages::part("docs/museum.md", "museum", &table, "suite page").unwrap_or_else(|why| panic!("{why}"));
+}
+
+#[test]
+fn the_museum_page_shows_the_planted_bugs_of_the_results_file() {
+    let markdown = Museum { book: &book(), stale: Default::default() }.markdown();
+    let table =
+        markdown.split("\n\n").find(|part| part.starts_with("| planted bug")).expect("the table exists");
+    pages::part("docs/museum.md", "planted", table, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }
 
 /// Returns the number of random runs that `trial museum` has made to find known Kafka bugs, and their CPU time in
