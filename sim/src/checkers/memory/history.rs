@@ -467,7 +467,7 @@ impl History {
         if kept < ghost.replicas[index].batches.len() {
             share_log(&mut ghost.replicas, index, kept);
         }
-        let seen = &mut ghost.replicas[index];
+        let seen = &ghost.replicas[index];
         let start_rose = seen.start < start;
         // A broker that was removed from the partition's replicas and added again starts with a new log.
         let was_removed = || {
@@ -485,10 +485,9 @@ impl History {
                 |batch: &BatchInfo| life.is_none_or(|life| life.cleaned.get(batch) != Some(&true));
             // A truncation that a directory failure has interrupted explains only the loss of uncommitted batches.
             let is_needed = |batch: &BatchInfo| {
-                let index = ghost.committed.partition_point(|old| old.batch.base_offset < batch.base_offset);
-                let is_committed = ghost.committed.get(index).is_some_and(|old| old.batch == *batch);
                 !may_have_truncated
-                    || is_committed && (ghost.deleted..seen.high_watermark).contains(&batch.last_offset)
+                    || (ghost.deleted..seen.high_watermark).contains(&batch.last_offset)
+                        && ghost.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
             };
             let stored: Vec<BatchInfo> =
                 dropped.iter().copied().filter(is_stored).filter(is_needed).collect();
@@ -499,6 +498,7 @@ impl History {
         let leads_on = !role_changed && view.role == Role::Leader;
         let came = view.maximal_isr.iter().copied().filter(|member| !seen.maximal_isr.contains(member));
         let admitted = came.filter(|_| leads_on).collect();
+        let seen = &mut ghost.replicas[index];
         let (isr_changed, epochs_changed) = seen.observe(&view, slot.life);
         ghost.deleted = ghost.deleted.max(seen.start.min(ghost.ordered));
         if (isr_changed || role_changed)

@@ -80,16 +80,15 @@ fn report(
 ) -> Vec<String> {
     let batch_of = |node| ghost.replica(node).and_then(|seen| super::history::find(&seen.batches, offset));
     let name_of = |node| batch_of(node).map(|batch| ledger.name(ghost.partition, batch));
-    let side = |node: NodeId| {
-        match batch_of(node).zip(name_of(node)) {
-            // A producer's retry has the same records, so only the leader epoch distinguishes the two batches.
-            Some((batch, record)) if name_of(pair.0) == name_of(pair.1) => {
-                format!("{} has {record} in leader epoch {}", nodes.name(node), batch.epoch.0)
-            }
-            Some((_, record)) => format!("{} has {record}", nodes.name(node)),
-            None => {
-                format!("{broker} has a different record batch at that offset", broker = nodes.name(node))
-            }
+    // A producer's retry has the same records, so only the leader epoch distinguishes the two batches.
+    let has_same_records = name_of(pair.0) == name_of(pair.1);
+    let side = |node: NodeId| match batch_of(node).zip(name_of(node)) {
+        Some((batch, record)) if has_same_records => {
+            format!("{} has {record} in leader epoch {}", nodes.name(node), batch.epoch.0)
+        }
+        Some((_, record)) => format!("{} has {record}", nodes.name(node)),
+        None => {
+            format!("{broker} has a different record batch at that offset", broker = nodes.name(node))
         }
     };
     vec![format!(
