@@ -382,7 +382,8 @@ fn lacks<'a>(ghost: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = Ba
 fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
     let passed = leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark);
-    for batch in passed.filter(|batch| batch.base_offset >= ghost.deleted) {
+    let may_reuse_offset = |batch: &BatchInfo| ghost.unclean.is_some() && batch.base_offset < ghost.deleted;
+    for batch in passed.filter(|batch| batch.last_offset >= ghost.deleted && !may_reuse_offset(batch)) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
         assert_eq!(
             committed.peek(),
