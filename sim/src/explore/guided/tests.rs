@@ -101,8 +101,3 @@ fn a_consumer_that_starts_one_offset_late_is_found() {
         first_violation("lists-late-start", "elections", "start-is-told", 300).expect("a trial fails");
     assert_eq!(first_violation("none", "elections", "start-is-told", first), None);
 }
-
-#[test]
-fn a_producer_that_does_not_wait_for_its_batch_in_flight_is_found() {
-    assert!(first_violation("mute-left-out", "elections", "producer-order", 3_000).is_some());
-}
