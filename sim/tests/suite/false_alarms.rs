@@ -410,7 +410,7 @@ fn a_full_disk_may_interrupt_the_truncation_of_a_follower() {
         { "produce": { "to": "t-0", "value": "m1", "acks": 1 } }, { "run_until": { "acked": "m1" } },
         { "hold": { "api": "Fetch", "from": "broker-0", "to": "broker-1" } }, { "fence": "broker-0" },
         { "run_for": "1s" }, { "disk": { "at": "broker-0", "fault": "full" } }, { "release": "all" },
-        { "run_for": "2s" }, { "disk": { "at": "broker-0", "fault": "mended" } }, { "restart": "broker-0" },
+        { "run_for": "2s" }, { "disk": { "at": "broker-0", "fault": "repaired" } }, { "restart": "broker-0" },
         { "run_for": "10s" }"#;
     assert_eq!(violations(&with_unclean_elections(steps)), [""; 0]);
 }
