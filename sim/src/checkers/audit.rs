@@ -29,9 +29,10 @@ pub use super::log_life::RemovalCause;
 pub use super::unread::{DeletedUnread, MissedTombstone};
 pub use removed::Removed;
 
-use super::history::{CommittedLog, Declared, Deletion, History, Seen, duplicate, find};
+use super::history::{CommittedLog, Deletion, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
 use super::log_life::LogLife;
+use super::memory::reused_offsets::Reuse;
 use super::shared_list::SharedList;
 use super::transactions::{Decided, End, Written, decided, written};
 use crate::record_name::RecordName;
@@ -345,7 +346,8 @@ impl Audit {
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let last = send.last_batch().or(found);
-                        let mut fate = fate(ghost, send, last, nodes, &copies);
+                        let mut fate =
+                            fate(ghost, history.reused.of(send.partition), send, last, nodes, &copies);
                         if let (Some(life), Some(last)) = (life, last) {
                             removed = Ending { ghost, life, ledger, nodes }.removed(
                                 send,
@@ -563,6 +565,7 @@ fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> boo
 
 fn fate(
     ghost: &CommittedLog,
+    reuses: &[Reuse],
     send: &Send,
     batch: Option<BatchInfo>,
     nodes: &Nodes,
@@ -581,7 +584,10 @@ fn fate(
     // A record below the log start offset counts as deleted, even if its bytes are still on disk. The record counts as
     // kept if a crash has lowered the log start offset and so restored it.
     let start = leader.map_or(ghost.deleted, |leader| leader.start).min(ghost.ordered);
-    if start > batch.last_offset {
+    // A new record at a reused offset was not meant by the earlier request to delete that offset.
+    let is_lost_anew = reuses.last().is_some_and(|reuse| batch.epoch >= reuse.epoch)
+        && ghost.lost.iter().any(|(old, _)| old.batch == batch);
+    if start > batch.last_offset && !is_lost_anew {
         return Fate::Deleted(start);
     }
     match leader {
@@ -602,8 +608,10 @@ fn fate(
         None if !copies.is_empty() => return Fate::Waiting,
         None => {}
     }
-    if ghost.deleted.min(ghost.ordered) > batch.last_offset {
-        return Fate::Deleted(ghost.deleted.min(ghost.ordered));
+    let earlier = reuses.iter().filter(|reuse| reuse.had_deleted(&batch)).map(|reuse| reuse.offsets.end);
+    let deleted = earlier.fold(ghost.deleted, Offset::max).min(ghost.ordered);
+    if deleted > batch.last_offset && !is_lost_anew {
+        return Fate::Deleted(deleted);
     }
     let declared = match send.acks {
         Acks::None => Some("acks=0"),
@@ -617,12 +625,6 @@ fn fate(
             // Determine now whether the settings allow the loss, because the batch may not be listed as lost yet. The
             // checkers list it only when a replica that lacks it becomes leader.
             .or_else(|| ghost.excuse(&batch))
-            // Blame an unclean election, if there was one, for a lost batch at offsets that some replica had already
-            // deleted. After an unclean election, the new leader can reuse offsets that retention has deleted on
-            // another replica. The checkers do not track whether batches at those offsets are committed.
-            .or_else(|| {
-                ghost.unclean.filter(|_| batch.last_offset < ghost.deleted).map(|_| Declared::UncleanElection)
-            })
             .map(|d| d.name()),
     };
     let damaged = ghost.replicas.iter().find(|seen| seen.alive && has_damaged_copy(ghost, seen, &batch));

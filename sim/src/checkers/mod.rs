@@ -540,7 +540,8 @@ impl Checks {
                 groups.on_mark(*node, *partition, nodes, at);
                 at_least_once.on_commits(groups, history, &mut context);
             }
-            let Some((change, view, ghost)) = history.on_mark(*node, *partition, nodes, at) else {
+            let Some((change, view, ghost, ever_deleted)) = history.on_mark(*node, *partition, nodes, at)
+            else {
                 turned.push((*node, *partition));
                 stopped_in_turn::on_deletion(history.ghost_mut(*partition), &mut context);
                 continue;
@@ -553,7 +554,7 @@ impl Checks {
             }
             let mut context = Context { at, event, nodes, ledger, force, findings };
             isr_shrinks::on_change(&change, &view, moved_clocks, ghost, &mut context);
-            check_change(&change, &view, ghost, &mut context);
+            check_change(&change, &view, ghost, ever_deleted, &mut context);
             reset_for_cause.on_change(&change, ghost);
             stable_offset_monotone.on_change(&change, &view, ghost, &mut context);
         }

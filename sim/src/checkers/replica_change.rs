@@ -9,6 +9,7 @@ pub(super) fn check_change(
     change: &Change,
     view: &ReplicaView<'_>,
     ghost: &mut CommittedLog,
+    ever_deleted: Offset,
     context: &mut Context<'_>,
 ) {
     bounds::on_change(change, view, ghost, context);
@@ -16,11 +17,11 @@ pub(super) fn check_change(
     isr_entry::on_change(change, view, ghost, context);
     appended_once::on_change(change, ghost, context);
     ripe_produce::on_change(change, ghost, context);
-    start_as_ordered::on_change(change, ghost, context);
+    start_as_ordered::on_change(change, ghost, ever_deleted, context);
     high_watermark_monotone::on_change(change, ghost, context);
     min_isr_high_watermark::on_change(change, ghost, context);
     one_leader_per_epoch::on_change(change, ghost, context);
-    epoch_monotone::on_change(change, view, ghost, context);
+    epoch_monotone::on_change(change, view, ghost, ever_deleted, context);
     prefix_per_epoch::on_change(change, ghost, context);
     log_matching::on_change(change, ghost, context);
     weak_isr::on_change(change, ghost, context);

@@ -173,7 +173,7 @@ impl Small {
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
         let ghost = history.ghost_mut(partition());
         restart_keeps::on_change(&change, ghost, &mut context);
-        start_as_ordered::on_change(&change, ghost, &mut context);
+        start_as_ordered::on_change(&change, ghost, ghost.deleted, &mut context);
         resets.on_change(&change, ghost);
         high_watermark_monotone::on_change(&change, ghost, &mut context);
         min_isr_high_watermark::on_change(&change, ghost, &mut context);

@@ -60,6 +60,8 @@ pub(super) enum Evidence {
     /// Evidence of a known Kafka bug: in the failing run, a batch was deleted before the producer's retry of that batch
     /// reached the leader.
     RetriedBatchDeleted,
+    /// Evidence of a known Kafka bug: in the failing run, a leader lacked records that another replica had deleted.
+    OffsetsReused,
     /// Evidence of a known Kafka bug: the failing run violates the correctness property with this name. Violating that
     /// property is the bug's direct effect.
     Violation(&'static str),
@@ -113,6 +115,7 @@ impl Evidence {
                 run.first(|world| missed_epoch_start::evidence(world, partition, &mut starts))
             }
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
+            Evidence::OffsetsReused => offsets_reused(&run.end()?, violation?),
             Evidence::Violation(property) => {
                 let violations = case.watched(budget, &mut |_| true)?.result.violations;
                 violations.into_iter().find(|violation| violation.property == property)?.report.pop()
@@ -199,6 +202,21 @@ fn deleted_offsets_lost(run: &Run<'_>, partition: TopicPartition) -> Option<Stri
             })
         })
     })
+}
+
+fn offsets_reused(world: &World, violation: &Violation) -> Option<String> {
+    let is_about_record = OF_A_MISSING_RECORD.contains(&violation.property);
+    let mut reuses = world.checks.history.reused.of(violation.partition).iter().rev();
+    let reuse = reuses.find(|reuse| !is_about_record || violation.offset < reuse.offsets.end)?;
+    Some(format!(
+        "{leader} became the leader of {partition} in epoch {epoch} without the records from offset {from} on. \
+         Another replica had deleted the records below offset {to}.",
+        leader = world.nodes.name(reuse.leader),
+        partition = violation.partition,
+        epoch = reuse.epoch,
+        from = reuse.offsets.start,
+        to = reuse.offsets.end
+    ))
 }
 
 fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<String> {

@@ -409,6 +409,17 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::RetriedBatchDeleted,
         without: without_deletion,
     },
+    Known {
+        name: "reused-offsets",
+        source: "KIP-107",
+        about: "After an unclean election, the leader can write new records at offsets that another replica has \
+             deleted. That replica has no leader epochs for those offsets, so it does not detect the divergence. It \
+             rejoins the ISR without the new records, or stops replicating.",
+        end: End::Never,
+        subject: Subject::Storing,
+        evidence: Evidence::OffsetsReused,
+        without: without_deletion,
+    },
 ];
 
 impl Known {

@@ -343,7 +343,9 @@ fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut
         if view.is_some_and(|view| bounds::problem(&view).is_some()) {
             broken.insert((bounds::INFO.name, seen.high_watermark));
         }
-        if let Some((offset, _)) = view.and_then(|view| epoch_monotone::problem(&view, 0, ghost.deleted)) {
+        if let Some((offset, _)) =
+            view.and_then(|view| epoch_monotone::problem(&view, 0, checks.history.ever_deleted(ghost)))
+        {
             broken.insert((epoch_monotone::INFO.name, offset));
         }
         if candidate_completeness::is_candidate(ghost, index)
@@ -382,8 +384,7 @@ fn lacks<'a>(ghost: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = Ba
 fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
     let passed = leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark);
-    let may_reuse_offset = |batch: &BatchInfo| ghost.unclean.is_some() && batch.base_offset < ghost.deleted;
-    for batch in passed.filter(|batch| batch.last_offset >= ghost.deleted && !may_reuse_offset(batch)) {
+    for batch in passed.filter(|batch| batch.last_offset >= ghost.deleted) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
         assert_eq!(
             committed.peek(),

@@ -175,7 +175,7 @@ impl ClientResults {
             _ => None,
         });
         let Some(ghost) = checks.history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
-        let starts = ghost.replicas.iter().map(|seen| seen.start).chain([ghost.deleted]);
+        let starts = ghost.replicas.iter().map(|seen| seen.start).chain([checks.history.ever_deleted(ghost)]);
         if told != Some(*to) && starts.into_iter().all(|start| start < *to) {
             self.late_starts.insert((*partition, *to));
         }

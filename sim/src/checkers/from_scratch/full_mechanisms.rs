@@ -141,7 +141,7 @@ impl Mechanisms {
             grown: Vec::new(),
         };
         let is_whole = ghost.lossy.is_empty() && ghost.damaged.is_empty();
-        if start > ghost.ordered.max(ghost.deleted) && is_whole {
+        if start > ghost.ordered.max(checks.history.ever_deleted(ghost)) && is_whole {
             broken.insert((start_as_ordered::INFO.name, Some(partition), None));
         }
         let before = self.held.remove(&key);

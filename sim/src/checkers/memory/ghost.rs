@@ -213,7 +213,7 @@ pub struct CommittedLog {
     pub sent: SharedList<(NodeId, SendId, Offset)>,
     /// An operator has requested the deletion of the records below this offset.
     pub ordered: Offset,
-    /// At least one replica has deleted the records below this offset, at an operator's request or by retention.
+    /// Some replica has deleted the records below this offset, by request or retention. Falls if offsets are reused.
     pub deleted: Offset,
     /// Whether an operator has requested the deletion of the topic, and whether a replica has been deleted since.
     pub deletion: Deletion,

@@ -11,6 +11,7 @@ pub use super::ghost::{
 };
 use super::log_life::LogLife;
 use super::logical_log::{LogLives, Task};
+use super::reused_offsets::ReusedOffsets;
 use super::seen::share_log;
 use super::{LifeEvent, restart_keeps};
 use crate::world::nodes::{NodeSlot, Nodes, Process, Status};
@@ -85,6 +86,8 @@ pub struct History {
     pub(in crate::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
     pub(in crate::checkers) lives: LogLives,
+    /// The deleted offsets that later leaders have used again.
+    pub(crate) reused: ReusedOffsets,
 }
 
 impl History {
@@ -102,6 +105,11 @@ impl History {
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&CommittedLog> {
         self.ghosts.get(partition).map(|ghost| &**ghost)
+    }
+
+    /// Returns the highest offset below which any replica has deleted records, even if the offsets were reused since.
+    pub(in crate::checkers) fn ever_deleted(&self, ghost: &CommittedLog) -> Offset {
+        ghost.deleted.max(self.reused.end(ghost.partition))
     }
 
     /// Frees each partition's list of all batches that were ever in a replica's log ([`CommittedLog::links`]). The
@@ -171,6 +179,7 @@ impl History {
         for &partition in &gone {
             let ghost = self.ghosts.get_mut(partition).expect("the partition was just listed");
             self.deleted.add(ghost, self.lives.remove(partition).as_deref(), nodes.now);
+            self.reused.remove(partition);
             // Reset the checkers' state of the deleted partition, but keep the offset that DeleteRecords requested.
             // That request has no topic id. If it is still in flight, it will apply to a new topic with the same name.
             *ghost = Arc::new(CommittedLog {
@@ -325,7 +334,8 @@ impl History {
     }
 
     /// Updates the checkers' copy of a replica's state after the replica has changed. Returns what changed, a read-only
-    /// view of the replica, and the partition's `CommittedLog`. Returns `None` if the replica does not exist.
+    /// view of the replica, the partition's `CommittedLog` and its [`History::ever_deleted`]. Returns `None` if the
+    /// replica does not exist.
     #[inline]
     pub(in crate::checkers) fn on_mark<'nodes>(
         &mut self,
@@ -333,7 +343,7 @@ impl History {
         partition: TopicPartition,
         nodes: &'nodes Nodes,
         at: Time,
-    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog)> {
+    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog, Offset)> {
         self.observe_replica(node, partition, nodes.broker(node)?, nodes, at)
     }
 
@@ -440,7 +450,7 @@ impl History {
         broker: &'nodes Broker,
         nodes: &Nodes,
         at: Time,
-    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog)> {
+    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog, Offset)> {
         let slot = nodes.slot(node);
         let view = nodes.replica(broker, partition);
         let Some(view) = view.filter(|view| !self.is_stray(node, broker.id(), partition, view, nodes)) else {
@@ -462,7 +472,7 @@ impl History {
         let restarted = seen.life != slot.life;
         let role_changed = restarted || seen.role != view.role || seen.leader_epoch != view.leader_epoch;
         let before = (!restarted).then_some(seen.high_watermark);
-        let start = view.log.start_offset();
+        let (start, deleted_before) = (view.log.start_offset(), ghost.deleted);
         let (kept, dropped) = self.lives.take_log(ghost, index, &view, restarted, at);
         if kept < ghost.replicas[index].batches.len() {
             share_log(&mut ghost.replicas, index, kept);
@@ -501,6 +511,9 @@ impl History {
         let seen = &mut ghost.replicas[index];
         let (isr_changed, epochs_changed) = seen.observe(&view, slot.life);
         ghost.deleted = ghost.deleted.max(seen.start.min(ghost.ordered));
+        if ghost.deleted > deleted_before {
+            self.reused.on_deletion(ghost, index, deleted_before, start_rose);
+        }
         if (isr_changed || role_changed)
             && view.role == Role::Leader
             && self.lives.get(partition).is_some_and(|life| !life.cleaned.is_empty())
@@ -509,6 +522,7 @@ impl History {
         }
         let cut = restarted || !dropped.is_empty();
         if cut {
+            let seen = &mut ghost.replicas[index];
             let kept_to = dropped.first().map_or(seen.end, |first| first.base_offset);
             let complete = ghost.committed.partition_point(|old| old.batch.last_offset < kept_to);
             seen.complete = seen.complete.min(complete);
@@ -526,7 +540,12 @@ impl History {
             ghost.set_minimum(view.min_insync_replicas);
         }
         // The elected broker may already be behind the controller's leader epoch when it learns of its election.
-        if ghost.unclean_pending && view.role == Role::Leader && Some(view.leader_epoch) >= ghost.unclean {
+        let is_unclean =
+            ghost.unclean_pending && view.role == Role::Leader && Some(view.leader_epoch) >= ghost.unclean;
+        if is_unclean || role_changed && ghost.current_leader() == Some(index) {
+            self.reused.on_election(ghost, index, at);
+        }
+        if is_unclean {
             let from = ghost.common_prefix(index);
             ghost.follow(index, from, Some(Declared::UncleanElection), at);
             ghost.unclean_pending = false;
@@ -548,7 +567,8 @@ impl History {
             high_watermark_before: before,
             committed_from,
         };
-        Some((change, view, ghost))
+        let ever_deleted = ghost.deleted.max(self.reused.end(partition));
+        Some((change, view, ghost, ever_deleted))
     }
 }
 

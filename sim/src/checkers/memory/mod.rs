@@ -11,6 +11,7 @@ pub(in crate::checkers) mod log_life;
 pub(in crate::checkers) mod logical_log;
 mod logs;
 pub(in crate::checkers) mod quorum_seen;
+pub(in crate::checkers) mod reused_offsets;
 pub(in crate::checkers) mod seen;
 pub mod shared_index;
 pub mod shared_list;

@@ -29,6 +29,7 @@ pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
     ghost: &mut CommittedLog,
+    ever_deleted: Offset,
     context: &mut Context<'_>,
 ) {
     if let Some((offset, epoch_violation)) = missing_leader_epoch(change, view, context) {
@@ -53,7 +54,7 @@ pub(in crate::checkers) fn on_change(
             .len()
             .saturating_sub(ghost.replicas[change.index].batches.len() - change.kept + 1),
     };
-    if let Some((offset, epoch_violation)) = problem(view, from, ghost.deleted) {
+    if let Some((offset, epoch_violation)) = problem(view, from, ever_deleted) {
         let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
         context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
     }

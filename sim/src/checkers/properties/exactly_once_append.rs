@@ -113,14 +113,9 @@ impl CommittedLog {
             self.by_crc.push(next.batch.crc);
         }
         let places = crcs.iter().flat_map(|crc| self.by_crc.places(*crc)).filter(|place| *place < index);
-        // A deleted batch stays in the committed log, even if the leader from an unclean election never had it.
-        let may_be_lost =
-            |batch: &BatchInfo| batch.last_offset < self.deleted && Some(batch.epoch) < self.unclean;
         let is_it = |place: &usize| {
             let old = self.committed.get(*place);
-            old.is_some_and(|old| {
-                crcs.contains(&old.batch.crc) && same(&old.batch) && !may_be_lost(&old.batch)
-            })
+            old.is_some_and(|old| crcs.contains(&old.batch.crc) && same(&old.batch))
         };
         let first = places.filter(is_it).min()?;
         self.committed.get(first).map(|old| &old.batch)

@@ -6,6 +6,7 @@
 use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
+use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::start_as_ordered as usize,
@@ -22,8 +23,13 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, context: &mut Context<'_>) {
-    if !change.start_rose || !is_broken(ghost, change.index) {
+pub(in crate::checkers) fn on_change(
+    change: &Change,
+    ghost: &CommittedLog,
+    ever_deleted: Offset,
+    context: &mut Context<'_>,
+) {
+    if !change.start_rose || !is_broken(ghost, change.index, ever_deleted) {
         return;
     }
     let (start, requested_offset) = (ghost.replicas[change.index].start, ghost.ordered);
@@ -39,7 +45,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, cont
 
 /// Returns whether a replica's log start offset is higher than DeleteRecords requests or retention justify, which is a
 /// violation. Returns false if a power loss or disk damage can explain the offset.
-pub(in crate::checkers) fn is_broken(ghost: &CommittedLog, index: usize) -> bool {
+fn is_broken(ghost: &CommittedLog, index: usize, ever_deleted: Offset) -> bool {
     let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
-    ghost.replicas[index].start > ghost.ordered.max(ghost.deleted) && !excused
+    ghost.replicas[index].start > ghost.ordered.max(ever_deleted) && !excused
 }

@@ -34,7 +34,7 @@ pub(in crate::checkers) fn on_delivery(
 ) {
     let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
     let Some(ghost) = history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
-    let start = latest_start(ghost);
+    let start = latest_start(ghost, history);
     if *to <= start || ends.last(node, *partition) == Some(*to) {
         return;
     }
@@ -48,7 +48,7 @@ pub(in crate::checkers) fn on_delivery(
 }
 
 /// Returns the highest log start offset that any replica of the partition has had.
-pub(in crate::checkers) fn latest_start(ghost: &CommittedLog) -> Offset {
+fn latest_start(ghost: &CommittedLog, history: &History) -> Offset {
     let starts = ghost.replicas.iter().map(|seen| seen.start);
-    starts.max().unwrap_or(Offset::ZERO).max(ghost.deleted)
+    starts.max().unwrap_or(Offset::ZERO).max(history.ever_deleted(ghost))
 }
