@@ -152,6 +152,11 @@ impl QuorumController {
         &self.committed
     }
 
+    /// Returns the metadata image of all replayed records. On the active controller this includes uncommitted records.
+    pub fn applied(&self) -> &MetadataImage {
+        if self.active.is_some() { &self.state } else { &self.committed }
+    }
+
     /// Returns the offset of the last committed record that this controller has replayed.
     pub fn committed_to(&self) -> Offset {
         self.committed_to

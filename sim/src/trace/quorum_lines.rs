@@ -10,6 +10,7 @@ use kafka::ids::{BrokerId, LeaderEpoch};
 use kafka::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::messages::vote::{VoteRequest, VoteResponse};
+use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::note::QuorumNote;
 
 pub fn vote(request: &VoteRequest) -> String {
@@ -191,12 +192,17 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             controller_line(format!("starts the controlled shutdown of {broker}"))
         }
         QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, .. } => {
+            // A partition is in the state `Recovering` from an unclean election until its leader reports otherwise.
+            let controller = scene.nodes.quorum_controller(scene.node).filter(|_| *leader != BrokerId::NONE);
+            let state = controller.and_then(|(controller, _)| controller.applied().partition(*partition));
+            let is_unclean = state.is_some_and(|state| state.recovery == LeaderRecoveryState::Recovering);
+            let unclean = if is_unclean { " UNCLEAN" } else { "" };
             let leader = match *leader {
                 BrokerId::NONE => "NO leader".to_owned(),
                 leader => format!("leader {leader}"),
             };
             let (leader_epoch, isr_members) = (epoch_of(*leader_epoch), isr(members));
-            controller_line(format!("{partition}: {leader}, {leader_epoch}, ISR {isr_members}"))
+            controller_line(format!("{partition}: {leader}, {leader_epoch}, ISR {isr_members}{unclean}"))
         }
         QuorumNote::ReplicasPlaced { partition } => {
             controller_line(format!("records the log directory of a replica of {partition}"))
