@@ -130,7 +130,7 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
     out.warnings(&ready.warnings());
     let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
     case.rules = rule.clone();
-    Ok((case, failure, ready.scenario().steps.len()))
+    Ok((case, failure, crate::shrink::executed_steps(ready.scenario())))
 }
 
 /// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.

@@ -193,7 +193,7 @@ impl Aftermath {
             match shrink(order, &Processors) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(shrunk.in_words(scenario.steps.len()));
+                    notes.extend(shrunk.in_words(crate::shrink::executed_steps(&scenario)));
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {

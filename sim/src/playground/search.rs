@@ -63,7 +63,7 @@ pub fn shrunk(subject: &Subject, tell: Tell<'_>) -> Result<Value, Problem> {
     let found = shrink(order, &Alone)?;
     Ok(json!({
         "scenario": write(&found.scenario),
-        "in_words": found.in_words(ready.scenario().steps.len()),
+        "in_words": found.in_words(crate::shrink::executed_steps(ready.scenario())),
         "tries": found.tries,
         "cut_short": found.cut_short,
     }))

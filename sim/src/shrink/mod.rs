@@ -34,6 +34,7 @@ pub use crate::why::crew::{Alone, Executor};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::RunResult;
+use crate::scenario::step::Step;
 use crate::why::Support;
 use crate::why::case::Case;
 use crate::why::cure::Reason;
@@ -108,7 +109,7 @@ impl Shrunk {
             format!(
                 "{failure} in {release}: shrunk to {step_count} steps from {original_step_count}; {reproducibility}",
                 release = case.release,
-                step_count = scenario.steps.len(),
+                step_count = executed_steps(scenario),
                 original_step_count = before,
             ),
             match (failure, reason) {
@@ -122,6 +123,15 @@ impl Shrunk {
             },
         ]
     }
+}
+
+/// Returns the number of steps in a scenario, without the remarks, questions and answers that only add text.
+pub(crate) fn executed_steps(scenario: &Scenario) -> usize {
+    scenario
+        .steps
+        .iter()
+        .filter(|step| !matches!(step, Step::Say(_) | Step::Ask(_) | Step::Answer(_)))
+        .count()
 }
 
 /// The number of seeds with which the shrunk scenario is tested.
