@@ -457,3 +457,24 @@ fn retention_may_delete_a_record_before_its_acknowledgement_arrives() {
         "verdicts": { "4.4": "holds" } }"#;
     assert_eq!(violations(text), [""; 0]);
 }
+
+#[test]
+fn a_follower_may_keep_a_deleted_batch_where_the_leader_has_compacted_another() {
+    let text = r#"{ "title": "Compaction", "verdicts": { "4.4": "holds" },
+        "cluster": {"brokers": 2, "settings": {"auto.leader.rebalance.enable": false, "log.cleaner.backoff.ms":
+        1000}, "topics": {"orders": {"assignment": [[0, 1]], "unclean.leader.election.enable": true,
+        "cleanup.policy": "compact,delete", "segment.ms": 500, "min.cleanable.dirty.ratio": "0.01"}}},
+        "steps": [{"shutdown": "broker-1"}, {"run_until": {"isr": {"of": "orders-0", "is": ["broker-0"]}}},
+        {"produce": {"to": "orders-0", "key": "old", "values": ["m1"]}}, {"run_until": {"acked": ["m1"]}},
+        {"produce": {"to": "orders-0", "key": "old", "values": ["m2"]}}, {"run_until": {"acked": ["m2"]}},
+        {"shutdown": "broker-0"}, {"run_for": "5s"}, {"restart": "broker-1"}, {"run_until": {"leader": {"of":
+        "orders-0", "is": "broker-1"}}}, {"produce": {"to": "orders-0", "key": "ann", "values": ["m3", "m4"]}},
+        {"run_until": {"acked": ["m3", "m4"]}}, {"produce": {"to": "orders-0", "key": "ann", "values": ["m5"]}},
+        {"run_until": {"acked": ["m5"]}}, {"run_for": "1s"}, {"produce": {"to": "orders-0", "key": "bob", "values":
+        ["m6"]}}, {"run_until": {"acked": ["m6"]}}, {"run_for": "3s"}, {"delete_records": {"of": "orders-0",
+        "before": 1}}, {"restart": "broker-0"}, {"run_until": {"isr": {"of": "orders-0", "is": ["broker-0",
+        "broker-1"]}}}, {"run_for": "5s"}, {"kill": "broker-0"}, {"run_for": "15s"}, {"restart": "broker-0"},
+        {"run_for": "15s"}, {"shutdown": "broker-1"}, {"run_until": {"leader": {"of": "orders-0", "is":
+        "broker-0"}}}, {"run_for": "5s"}] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}

@@ -252,13 +252,18 @@ pub(in crate::checkers) enum Cleaning {
 }
 
 /// Adds a replica's newly stored batches to its logical log (the log as it would be without compaction). Returns the
-/// previous length of the logical log.
+/// number of unchanged batches.
 fn append(life: &LogLife, ghost: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
-    let kept = ghost.replicas[index].batches.len();
+    let mut kept = ghost.replicas[index].batches.len();
     for original in stored.iter().map(|batch| life.original(batch)) {
         let seen = &ghost.replicas[index];
         let next = seen.batches.last().map_or(seen.start, |last| last.last_offset + 1);
         let gap = removed_elsewhere(life, ghost, next..original.base_offset, seen.batches.is_empty());
+        if let Some(first) = gap.first().filter(|first| first.base_offset < next) {
+            let below = seen.batches.partition_point(|batch| batch.last_offset < first.base_offset);
+            ghost.replicas[index].batches.truncate(below);
+            kept = kept.min(below);
+        }
         ghost.replicas[index].batches.extend(gap.into_iter().chain([original]));
     }
     kept
@@ -269,7 +274,8 @@ fn append(life: &LogLife, ghost: &mut CommittedLog, index: usize, stored: &[Batc
 /// then preferred, followed by the committed ones.
 ///
 /// `starts_log` is true if the gap is at the start of the log. The first batch may then begin below the gap, because
-/// DeleteRecords can put the log start offset inside a batch.
+/// DeleteRecords can put the log start offset inside a batch. The same applies if all lower offsets are deleted.
+/// A follower may still store diverged batches there. The caller must remove those that overlap the first batch.
 fn removed_elsewhere(
     life: &LogLife,
     ghost: &CommittedLog,
@@ -279,7 +285,7 @@ fn removed_elsewhere(
     if gap.is_empty() {
         return Vec::new();
     }
-    let lowest_base = if starts_log { Offset::ZERO } else { gap.start };
+    let lowest_base = if starts_log || gap.start <= ghost.deleted { Offset::ZERO } else { gap.start };
     let within = life.cleaned.range(first_at(lowest_base)..first_at(gap.end));
     let removed = within.filter(|(batch, is_whole)| **is_whole && gap.contains(&batch.last_offset));
     let mut removed: Vec<BatchInfo> = removed.map(|(batch, _)| *batch).collect();
@@ -360,7 +366,8 @@ pub(in crate::checkers) fn rebuild(
         if next < gap_end {
             let from = old.partition_point(|batch| batch.last_offset < next);
             let within = old.iter_from(from).take_while(|batch| batch.last_offset < gap_end);
-            let is_after_last = |batch: &&BatchInfo| new.is_empty() || batch.base_offset >= next;
+            let is_after_last =
+                |batch: &&BatchInfo| new.is_empty() || next <= ghost.deleted || batch.base_offset >= next;
             let (mut own, lost): (Vec<&BatchInfo>, Vec<_>) =
                 within.filter(is_after_last).partition(is_removed);
             // A missing batch that compaction cannot have removed suggests a lost segment file, such as after a power
@@ -370,11 +377,12 @@ pub(in crate::checkers) fn rebuild(
                 own.retain(|batch| known.cleaned.get(batch) == Some(&true));
             }
             let own: Vec<BatchInfo> = own.into_iter().copied().collect();
-            new.extend(&own);
+            extend_replacing(&mut new, &own);
             removed.extend(own);
             if original.is_some() {
                 let starts_log = new.is_empty() && old_end <= next;
-                new.extend(removed_elsewhere(known, ghost, next.max(old_end)..gap_end, starts_log));
+                let gap = removed_elsewhere(known, ghost, next.max(old_end)..gap_end, starts_log);
+                extend_replacing(&mut new, &gap);
             }
         }
         next = original.map_or(end, |original| original.last_offset + 1);
@@ -383,6 +391,13 @@ pub(in crate::checkers) fn rebuild(
     drop(last_offsets);
     life.cleaned.extend(removed.into_iter().map(|batch| (batch, true)));
     replace(&mut ghost.replicas[index], new, start)
+}
+
+/// Appends `batches` to `log`, and removes the batches of `log` that they overlap.
+fn extend_replacing(log: &mut Vec<BatchInfo>, batches: &[BatchInfo]) {
+    let Some(first) = batches.first() else { return };
+    log.truncate(log.partition_point(|batch| batch.last_offset < first.base_offset));
+    log.extend(batches);
 }
 
 /// Replaces a replica's logical log (the log as it would be without compaction) with `new`. Returns the number of
