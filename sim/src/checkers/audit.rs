@@ -32,7 +32,7 @@ pub use removed::Removed;
 use super::history::{CommittedLog, Deletion, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
 use super::log_life::LogLife;
-use super::memory::reused_offsets::Reuse;
+use super::memory::reused_offsets::ReusedOffsets;
 use super::shared_list::SharedList;
 use super::transactions::{Decided, End, Written, decided, written};
 use crate::record_name::RecordName;
@@ -346,8 +346,7 @@ impl Audit {
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let last = send.last_batch().or(found);
-                        let mut fate =
-                            fate(ghost, history.reused.of(send.partition), send, last, nodes, &copies);
+                        let mut fate = fate(ghost, &history.reused, send, last, nodes, &copies);
                         if let (Some(life), Some(last)) = (life, last) {
                             removed = Ending { ghost, life, ledger, nodes }.removed(
                                 send,
@@ -565,7 +564,7 @@ fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> boo
 
 fn fate(
     ghost: &CommittedLog,
-    reuses: &[Reuse],
+    reused: &ReusedOffsets,
     send: &Send,
     batch: Option<BatchInfo>,
     nodes: &Nodes,
@@ -585,12 +584,10 @@ fn fate(
     // kept if a crash has lowered the log start offset and so restored it.
     let start = leader.map_or(ghost.deleted, |leader| leader.start).min(ghost.ordered);
     // A new record at a reused offset was not meant by the earlier request to delete that offset.
-    let is_lost_anew = reuses.last().is_some_and(|reuse| batch.epoch >= reuse.epoch)
-        && ghost.lost.iter().any(|(old, _)| old.batch == batch);
-    if start > batch.last_offset && !is_lost_anew {
-        return Fate::Deleted(start);
-    }
+    let is_lost_anew = reused.has_lost_new_batch(ghost, &batch);
     match leader {
+        _ if start > batch.last_offset && is_lost_anew => {}
+        _ if start > batch.last_offset => return Fate::Deleted(start),
         Some(leader) if copies.contains(&leader.node) && start > batch.base_offset => {
             return Fate::KeptFrom(start);
         }
@@ -608,7 +605,8 @@ fn fate(
         None if !copies.is_empty() => return Fate::Waiting,
         None => {}
     }
-    let earlier = reuses.iter().filter(|reuse| reuse.had_deleted(&batch)).map(|reuse| reuse.offsets.end);
+    let earlier =
+        reused.of(ghost.partition).filter(|reuse| reuse.had_deleted(&batch)).map(|reuse| reuse.offsets.end);
     let deleted = earlier.fold(ghost.deleted, Offset::max).min(ghost.ordered);
     if deleted > batch.last_offset && !is_lost_anew {
         return Fate::Deleted(deleted);

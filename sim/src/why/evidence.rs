@@ -206,7 +206,7 @@ fn deleted_offsets_lost(run: &Run<'_>, partition: TopicPartition) -> Option<Stri
 
 fn offsets_reused(world: &World, violation: &Violation) -> Option<String> {
     let is_about_record = OF_A_MISSING_RECORD.contains(&violation.property);
-    let mut reuses = world.checks.history.reused.of(violation.partition).iter().rev();
+    let mut reuses = world.checks.history.reused.of(violation.partition).rev();
     let reuse = reuses.find(|reuse| !is_about_record || violation.offset < reuse.offsets.end)?;
     Some(format!(
         "{leader} became the leader of {partition} in epoch {epoch} without the records from offset {from} on. \

@@ -413,7 +413,7 @@ pub const KNOWN: &[Known] = &[
         name: "reused-offsets",
         source: "KIP-107",
         about: "After an unclean election, the leader can write new records at offsets that another replica has \
-             deleted. That replica has no leader epochs for those offsets, so it does not detect the divergence. It \
+             deleted. If that replica has lost its leader epochs with them, it misses the divergence. It then \
              rejoins the ISR without the new records, or stops replicating.",
         end: End::Never,
         subject: Subject::Storing,

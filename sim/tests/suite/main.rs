@@ -76,6 +76,7 @@ mod release_pairs;
 mod replica_placement;
 mod reports;
 mod request_checks;
+mod reused_offsets;
 mod rules_decide;
 mod serve;
 mod session_files;

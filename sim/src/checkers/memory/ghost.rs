@@ -512,7 +512,8 @@ impl CommittedLog {
     /// - At least `min.insync.replicas` machines lost the batch earlier, even if they have since recovered.
     /// - The batch was committed only by a leader that an unclean election had already replaced.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
-        self.excuse_of(batch, self.minimum_of(batch))
+        let by_deposition = || self.is_of_a_deposed_leader(batch).then_some(Declared::UncleanElection);
+        self.excuse_of(batch, self.minimum_of(batch)).or_else(by_deposition)
     }
 
     /// Returns whether the loss of this batch is allowed because at least `min.insync.replicas` machines lost power. If
@@ -537,8 +538,7 @@ impl CommittedLog {
             let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect();
             (machines.len() >= minimum.max(1)).then_some(Declared::PowerLoss)
         };
-        let by_deposition = || self.is_of_a_deposed_leader(batch).then_some(Declared::UncleanElection);
-        self.declared_of(minimum).or_else(by_power).or_else(by_deposition)
+        self.declared_of(minimum).or_else(by_power)
     }
 
     /// Returns `min.insync.replicas` at the time when a batch was committed, or the current value if it never was.

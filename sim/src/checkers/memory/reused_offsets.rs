@@ -27,21 +27,32 @@ impl Reuse {
     }
 }
 
-/// The reuses of deleted offsets in all partitions.
+/// The elections in which a leader was allowed to lack records, by partition. The offsets of an election are empty
+/// until a replica deletes records that the leader lacks, which a deposed leader can still do afterwards.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct ReusedOffsets(BTreeMap<TopicPartition, Vec<Reuse>>);
 
 impl ReusedOffsets {
     /// Returns the reuses of a partition, oldest first.
-    #[inline]
-    pub fn of(&self, partition: TopicPartition) -> &[Reuse] {
-        self.0.get(&partition).map_or(&[], Vec::as_slice)
+    pub fn of(&self, partition: TopicPartition) -> impl DoubleEndedIterator<Item = &Reuse> {
+        self.0.get(&partition).map_or(&[][..], Vec::as_slice).iter().filter(|reuse| !reuse.offsets.is_empty())
     }
 
     /// Returns the offset after the highest reused offset of a partition, or 0 if no offset was reused.
     #[inline]
     pub(in crate::checkers) fn end(&self, partition: TopicPartition) -> Offset {
-        self.of(partition).iter().map(|reuse| reuse.offsets.end).max().unwrap_or(Offset::ZERO)
+        self.of(partition).map(|reuse| reuse.offsets.end).fold(Offset::ZERO, Offset::max)
+    }
+
+    /// Returns whether a batch was written after a reuse of offsets, and was lost before any replica deleted it.
+    pub(in crate::checkers) fn has_lost_new_batch(&self, ghost: &CommittedLog, batch: &BatchInfo) -> bool {
+        let was_deleted = || self.of(ghost.partition).any(|reuse| reuse.had_deleted(batch));
+        self.of(ghost.partition).any(|reuse| batch.epoch >= reuse.epoch)
+            && ghost.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
+            && ghost
+                .lost
+                .iter()
+                .any(|(old, declared)| old.batch == *batch && (declared.is_none() || !was_deleted()))
     }
 
     /// Forgets a partition whose topic was deleted.
@@ -51,7 +62,7 @@ impl ReusedOffsets {
 
     /// Corrects `ghost.deleted`, which the log start offset of the replica at `index` has just raised from `before`.
     /// The increase does not apply to the new records if the replica deleted its records before it learned of the
-    /// election.
+    /// election. `is_new` is false if the replica already had this log start offset.
     pub(super) fn on_deletion(
         &mut self,
         ghost: &mut CommittedLog,
@@ -59,10 +70,12 @@ impl ReusedOffsets {
         before: Offset,
         is_new: bool,
     ) {
-        let Some(reuse) = self.0.get_mut(&ghost.partition).and_then(|all| all.last_mut()) else { return };
-        if !is_new || ghost.replicas[index].leader_epoch < reuse.epoch {
-            reuse.offsets.end = reuse.offsets.end.max(ghost.deleted);
-            ghost.deleted = before;
+        let (epoch, raised) = (ghost.replicas[index].leader_epoch, ghost.deleted);
+        for reuse in self.0.get_mut(&ghost.partition).into_iter().flatten() {
+            if epoch < reuse.epoch || !is_new && raised <= reuse.offsets.end {
+                reuse.offsets.end = reuse.offsets.end.max(raised);
+                ghost.deleted = ghost.deleted.min(before.max(reuse.offsets.start));
+            }
         }
     }
 
@@ -70,18 +83,18 @@ impl ReusedOffsets {
     /// it to lack records.
     pub(super) fn on_election(&mut self, ghost: &mut CommittedLog, index: usize, at: Time) {
         let leader = &ghost.replicas[index];
-        if leader.start >= ghost.deleted || ghost.deletion == Deletion::Begun || ghost.declared().is_none() {
+        if ghost.deletion == Deletion::Begun || ghost.declared().is_none() {
             return;
         }
         let first = ghost.committed.partition_point(|old| old.batch.last_offset < leader.start);
         let is_lacked = |batch: &BatchInfo| find(&leader.batches, batch.base_offset) != Some(batch);
         let lacked = ghost.committed.iter_from(first).map(|old| old.batch).find(is_lacked);
         let from = lacked.map_or(leader.end, |batch| batch.base_offset.min(leader.end)).max(leader.start);
+        let reuse = Reuse { leader: leader.node, epoch: leader.leader_epoch, offsets: from..ghost.deleted };
+        self.0.entry(ghost.partition).or_default().push(reuse);
         if from >= ghost.deleted {
             return;
         }
-        let reuse = Reuse { leader: leader.node, epoch: leader.leader_epoch, offsets: from..ghost.deleted };
-        self.0.entry(ghost.partition).or_default().push(reuse);
         ghost.deleted = from;
         for seen in &ghost.replicas {
             ghost.matched.cut(seen.node, from);

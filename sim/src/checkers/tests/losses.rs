@@ -192,13 +192,13 @@ fn a_later_read_from_a_deposed_leader_may_differ_only_after_an_unclean_election(
 }
 
 #[test]
-fn a_deleted_batch_may_be_committed_again_only_after_an_unclean_election() {
-    for (unclean, deleted, is_reported) in [(Some(1), 1, false), (None, 1, true), (Some(1), 0, true)] {
+fn a_batch_that_was_not_lost_must_not_be_committed_again() {
+    for (unclean, deleted) in [(Some(1), 1), (None, 1), (Some(1), 0)] {
         let mut small = Small::new(["a0 b1 a1"; 3], 1, 3).commit("a0 b1 a1");
         small.ledger.once_for_all = true;
         (small.ghost().unclean, small.ghost().deleted) = (unclean.map(LeaderEpoch), Offset(deleted));
         let found = small.change(1, |change| change.committed_from = 2);
-        assert_eq!(found.contains(&"exactly-once-append"), is_reported, "{unclean:?}, {deleted}: {found:?}");
+        assert!(found.contains(&"exactly-once-append"), "{unclean:?}, {deleted}: {found:?}");
     }
 }
 
