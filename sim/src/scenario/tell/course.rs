@@ -22,6 +22,22 @@ struct Chapter {
 
 const CHAPTERS: &[Chapter] = &[
     Chapter {
+        name: "tour",
+        about: "ten lessons for readers who are new to Kafka",
+        order: &[
+            "01-replicas",
+            "02-high-watermark",
+            "03-in-sync-replicas",
+            "04-failover",
+            "05-acks",
+            "06-unclean-election",
+            "07-high-watermark-truncation",
+            "08-transactions",
+            "09-consumer-groups",
+            "10-rebalance-livelock",
+        ],
+    },
+    Chapter {
         name: "replication",
         about: "how records are replicated, when they are committed, and which replicas are in sync",
         order: &[
