@@ -162,6 +162,11 @@ impl Broker {
         self.data.config.id
     }
 
+    /// Returns the broker's `broker.rack`.
+    pub fn rack(&self) -> Option<&str> {
+        self.data.config.rack.as_deref()
+    }
+
     /// Returns the broker's default for `unclean.leader.election.enable`.
     pub fn allows_unclean_elections(&self) -> bool {
         match &self.control {

@@ -22,7 +22,7 @@ use crate::node::Env;
 use crate::note::{Decided, Note, QuorumNote};
 use crate::rules::quorum::former_life::FormerLife;
 use crate::rules::quorum::valid_session::ValidSession;
-use crate::time::Time;
+use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -64,6 +64,15 @@ enum ControlState {
 }
 
 impl QuorumController {
+    /// Returns each unfenced broker with the end of its session and `broker.session.timeout.ms`. A standby controller
+    /// has no sessions.
+    pub fn session_deadlines(&self) -> impl Iterator<Item = (BrokerId, Time, Micros)> {
+        let timeout = self.config.broker_session_timeout;
+        let unfenced =
+            self.state.brokers.iter().filter(|(_, broker)| self.active.is_some() && !broker.fenced);
+        unfenced.filter_map(move |(id, _)| Some((*id, self.sessions.0.get(id)?.last + timeout, timeout)))
+    }
+
     fn has_valid_session(&self, broker: BrokerId, now: Time) -> bool {
         let contact = self.sessions.0.get(&broker);
         contact.is_some_and(|contact| now.since(contact.last) < self.config.broker_session_timeout)

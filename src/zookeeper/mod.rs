@@ -77,6 +77,11 @@ impl ZooKeeper {
         ZooKeeper { tree: Arc::new(tree), zxid, sessions: Sessions::default(), watches: Watches::default() }
     }
 
+    /// Returns the client, the expiry time and the negotiated timeout of each session.
+    pub fn session_deadlines(&self) -> impl Iterator<Item = (NodeId, Time, Micros)> {
+        self.sessions.deadlines()
+    }
+
     /// Returns the data and stat of a znode, if it exists.
     pub fn get(&self, path: &str) -> Option<(&ZnodeData, Stat)> {
         self.tree.get(path).map(|znode| (&znode.data, znode.stat))

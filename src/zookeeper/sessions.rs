@@ -65,6 +65,11 @@ impl Sessions {
         self.find_next_expiry();
     }
 
+    /// Returns the client, the expiry time and the timeout of each session.
+    pub fn deadlines(&self) -> impl Iterator<Item = (NodeId, Time, Micros)> {
+        self.alive.values().map(|session| (session.node, session.expires_at, session.timeout))
+    }
+
     /// Opens a session on a connection. Returns its id and the negotiated timeout.
     pub fn open(
         &mut self,

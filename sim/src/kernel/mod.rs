@@ -75,6 +75,8 @@ pub(crate) struct Kernel {
     pub events: u64,
     /// The id of the earlier simulation event that caused the event which is being handled now.
     pub cause: EventId,
+    /// The node that handles the current event.
+    pub node: NodeId,
     /// The number of records delivered to consumers.
     pub delivered_records: u64,
     /// Counts the changes to each part of the cluster's state, such as the replica logs. A scenario that waits for a

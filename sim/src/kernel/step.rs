@@ -8,7 +8,6 @@ use super::queue::Key;
 use super::work::{Item, Work};
 use super::{Kernel, Pending};
 use crate::load::{Delays, Inbound, Step};
-use crate::moments::Scene;
 use crate::net::{Arrival, Loss, ends};
 use crate::tracing_log;
 use crate::world::World;
@@ -409,7 +408,7 @@ impl World {
         // records. They were kept until now because scenario steps that wait for a condition read them between events.
         kernel.scratch.deliveries.clear();
         kernel.scheduler.cause = id;
-        kernel.cause = cause;
+        (kernel.cause, kernel.node) = (cause, node);
         encoding::event(&mut kernel.hash, kind, node, self.nodes.now, detail);
         if tracing_log::is_on() {
             tracing_log::set_now(self.nodes.now);
@@ -558,11 +557,10 @@ impl World {
             self.outages.observe(&self.checks.turned, &scratch.lives, &self.nodes, links);
             self.outages.observe_groups(&scratch.deliveries, &self.nodes, links);
         }
-        if let Some(moments) = &mut self.moments {
-            let World { nodes, metrics, recorder, .. } = self;
-            let scene = Scene { nodes, metrics, names: recorder.names() };
-            moments.after(event, kernel.cause, &scratch.marks, &scratch.lives, scene);
+        if self.moments.is_some() {
+            self.extend_timeline(event);
         }
+        let scratch = &mut self.kernel.scratch;
         scratch.marks.clear();
         scratch.handed.clear();
         scratch.lives.clear();

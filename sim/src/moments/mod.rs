@@ -6,29 +6,30 @@
 //! 2. Recording starts after cluster startup. The first entries hold the state after the last event of the startup.
 //! 3. After every event, each value that changed, such as a high watermark, is appended to that value's history
 //!    ([`Series`]).
-//!
-//! Metrics are sampled whenever a node's role or a process's status changes, and otherwise four times per second of
-//! simulated time.
 
+mod details;
 mod logs;
 mod messages;
+mod sampling;
 
+pub(crate) use details::{Batch, Machines, Storage};
+pub(crate) use logs::Removal;
 pub use logs::{Cell, Log};
 pub use messages::{Fate, Message, Messages};
+pub(crate) use sampling::is_sampled;
 
 use crate::metrics::{Metrics, Value};
 use crate::trace::names::Names;
 use crate::world::facts::{EventId, Fact, LifeEvent};
 use crate::world::nodes::{Nodes, Process, Status};
+use kafka::broker::Broker;
 use kafka::broker::view::Role;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
-use kafka::time::{Micros, Time};
+use kafka::time::Time;
+use sampling::SAMPLE_INTERVAL;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// The maximum interval between two samples of the metrics.
-const SAMPLE_INTERVAL: Micros = Micros(250_000);
 
 /// The history of a value that changes during a run, such as a high watermark. Each entry holds the id of the simulator
 /// event that changed the value, and the new value.
@@ -159,8 +160,19 @@ pub struct Moments {
     pub done: Vec<Done>,
     /// The requests and responses that nodes sent during the run, in the order in which they were sent.
     pub messages: Messages,
+    pub(crate) details: details::Details,
+    /// The events after which all metrics were read.
+    pub(crate) samples: Vec<EventId>,
     states_version: Option<u64>,
+    /// The time of the latest sample.
     measured: Time,
+    /// The replicas that the current event has changed.
+    changed_replicas: Vec<(NodeId, TopicPartition)>,
+    /// Whether a node has reported a protocol event during the current event.
+    has_note: bool,
+    /// The numbers of faults and of story lines before the current event.
+    faults_read: usize,
+    story_lines: usize,
 }
 
 /// Read-only references to the simulation's nodes, metrics and record labels. They are read after each simulator event
@@ -216,6 +228,9 @@ impl Moments {
     pub fn take(&mut self, event: EventId, cause: EventId, node: NodeId, fact: &Fact<'_>, scene: Scene<'_>) {
         if self.is_on {
             self.messages.take(event, cause, node, fact, scene);
+            self.details.batches.take(event, node, fact);
+            self.details.consumers.take(event, node, fact);
+            self.has_note |= matches!(fact, Fact::Note(_));
         }
     }
 
@@ -264,14 +279,14 @@ impl Moments {
         has_changed |= self.record_partition_states(event, nodes);
         self.record_assignments(event, nodes);
         if has_changed || nodes.now.since(self.measured) >= SAMPLE_INTERVAL {
-            self.measured = nodes.now;
-            self.measure(event, scene);
+            self.sample(event, scene);
         }
     }
 
     /// Adds a replica's current role, offsets and log to the run's timeline. Returns whether its role or leader epoch
     /// changed.
     fn replica(&mut self, event: EventId, node: NodeId, of: TopicPartition, scene: Scene<'_>) -> bool {
+        self.changed_replicas.push((node, of));
         let Some(view) = scene.nodes.broker(node).and_then(|broker| broker.replica(of)) else {
             let Some(known) = self.replicas.get_mut(&(of, node)) else { return false };
             let (last, epoch) =
@@ -283,6 +298,19 @@ impl Moments {
                 // replica.
                 Status::Up | Status::Paused => Part::Neither,
             };
+            let has_no_log =
+                |broker: &Broker| broker.offline_directories().next().is_none() && !broker.has_two_logs(of);
+            if scene.nodes.broker(node).is_some_and(|broker| !broker.is_closing() && has_no_log(broker)) {
+                known.log.remove_all(event);
+                known.high_watermark.set(event, Offset::ZERO);
+                known.last_stable_offset.set(event, None);
+                known.open_transactions.set(event, Vec::new());
+                self.details
+                    .storage
+                    .get_mut(&(of, node))
+                    .into_iter()
+                    .for_each(|storage| storage.remove_all(event));
+            }
             return known.part.set(event, (part, epoch));
         };
         let known = self.replicas.entry((of, node)).or_default();
@@ -296,7 +324,7 @@ impl Moments {
         known.last_stable_offset.set(event, (stable < view.high_watermark).then_some(stable));
         known.open_transactions.set(event, view.log.open_transactions().collect());
         known.start.set(event, view.log.start_offset());
-        known.log.record(event, of, view.log.batches(), scene.names);
+        known.log.record(event, view.log, scene.nodes.slot(node).life, scene.names);
         known.part.set(event, (part, view.leader_epoch))
     }
 
@@ -342,25 +370,6 @@ impl Moments {
             }
         }
     }
-
-    fn measure(&mut self, event: EventId, scene: Scene<'_>) {
-        for index in 0..scene.nodes.slots.len() {
-            let node = NodeId(index as u16);
-            for name in scene.metrics.names(scene.nodes, node).into_iter().filter(|name| is_in_timeline(name))
-            {
-                let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
-                self.metrics.entry((node, name)).or_default().set(event, value);
-            }
-        }
-    }
-}
-
-/// Returns whether the timeline records a metric. It omits the metrics that change merely because time passes, and
-/// keeps only the 99th percentile of each histogram.
-fn is_in_timeline(name: &str) -> bool {
-    let omitted =
-        ["PerSec.OneMinuteRate", ".MeanRate", "time-since-last-run-ms", ".Mean", ".50thPercentile", ".Max"];
-    !omitted.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Returns whether a partition belongs to a topic of the scenario, and not to one of Kafka's internal topics.

@@ -9,6 +9,7 @@
 
 pub mod bars;
 pub mod beside;
+mod details;
 pub mod mermaid;
 pub mod page;
 pub mod perfetto;

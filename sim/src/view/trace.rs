@@ -2,6 +2,7 @@
 //!
 //! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the end of cluster startup.
 
+use super::details::merged;
 use super::{Causes, Head, Told, ViewModel};
 use crate::metrics::Value as Metric;
 use crate::moments::{Agreed, Cell, Fate, Message, Part, Replica, Series, is_own};
@@ -67,7 +68,7 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
         };
         json!({ "node": node.0, "owns": changes(series, event, owns) })
     });
-    json!({
+    let trace = json!({
         "format": "trial-trace",
         "version": VERSION,
         "head": self::head(head, picture),
@@ -96,7 +97,8 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
             "clients": end.clients,
             "audit": end.audit,
         })),
-    })
+    });
+    merged(trace, picture.details())
 }
 
 fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
@@ -135,7 +137,11 @@ fn is_client(world: &World, node: NodeId) -> bool {
     )
 }
 
-fn changes<T>(series: &Series<T>, event: impl Fn(EventId) -> u64, value: impl Fn(&T) -> Value) -> Value {
+pub(super) fn changes<T>(
+    series: &Series<T>,
+    event: impl Fn(EventId) -> u64,
+    value: impl Fn(&T) -> Value,
+) -> Value {
     series.0.iter().map(|(at, is)| json!([event(*at), value(is)])).collect()
 }
 
@@ -153,6 +159,10 @@ fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64)
         Process::Operator(_) => ("operator", None),
         Process::Custom(_) => ("process", None),
     };
+    let rack = match &*slot.process {
+        Process::Broker(broker) => broker.rack(),
+        _ => None,
+    };
     let is = |status: &Status| match status {
         Status::Up => "up".into(),
         Status::Down => "down".into(),
@@ -162,6 +172,7 @@ fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64)
         "name": *slot.name,
         "kind": kind,
         "id": id,
+        "rack": rack,
         "release": slot.era.to_string(),
         "life": changes(lives, event, is),
     })
@@ -181,17 +192,28 @@ fn partitions(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) ->
     };
     let own = picture.moments.agreed.iter().filter(|(of, _)| is_own(**of));
     let one = own.map(|(of, series)| {
-        let replicas = picture.moments.replicas.iter().filter(|((own, _), _)| own == of);
+        let replicas = picture.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
+        // The records of a batch that the cleaner has rewritten get their names only after the event that adds it.
+        let name = |cell: &Cell| picture.world.recorder.names().called(*of, &cell.batch);
+        let replicas = replicas.map(|((_, node), own)| {
+            merged(replica(*node, own, event, name), picture.storage(*of, *node, &own.log))
+        });
         json!({
             "name": of.to_string(),
             "agreed": changes(series, event, agreed),
-            "replicas": replicas.map(|((_, node), of)| replica(*node, of, event)).collect::<Vec<_>>(),
+            "replicas": replicas.collect::<Vec<_>>(),
+            "batches": picture.batches(*of),
         })
     });
     one.collect()
 }
 
-fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Copy) -> Value {
+fn replica(
+    node: NodeId,
+    replica: &Replica,
+    event: impl Fn(EventId) -> u64 + Copy,
+    name: impl Fn(&Cell) -> String,
+) -> Value {
     let part = |part: Part| match part {
         Part::Leader => "leader",
         Part::Follower => "follower",
@@ -200,9 +222,9 @@ fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Cop
         Part::Unknown => "unknown",
     };
     let cell = |cell: &Cell| {
-        let Cell { from, until, batch, name } = cell;
+        let Cell { from, until, batch, .. } = cell;
         let (base, last, epoch) = (batch.base_offset.0, batch.last_offset.0, batch.epoch.0);
-        json!([event(*from), until.map(event), base, last, epoch, name])
+        json!([event(*from), until.map(event), base, last, epoch, name(cell)])
     };
     json!({
         "node": node.0,

@@ -10,6 +10,7 @@ mod metrics;
 pub mod nodes;
 pub mod phases;
 pub mod spec;
+mod timeline;
 mod to_files;
 
 pub use facts::{DiskFault, EventId, MessageFate, MessageMatch, MessageRuleId, Side, Survives};
@@ -154,6 +155,7 @@ impl World {
                 has_described_machines: false,
                 follows_requests: false,
                 events: 0,
+                node: NodeId::ZOOKEEPER,
                 cause: EventId::default(),
                 delivered_records: 0,
                 changes: Changes::default(),

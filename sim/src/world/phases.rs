@@ -38,10 +38,7 @@ impl World {
         }
         self.metrics.begin(self.nodes.now);
         self.outages.begin(self.nodes.now);
-        let last = EventId(self.events().saturating_sub(1));
-        if let Some((moments, scene)) = self.scene() {
-            moments.begin(last, scene);
-        }
+        self.begin_timeline(EventId(self.events().saturating_sub(1)));
     }
 
     fn shift_phases(&mut self) {

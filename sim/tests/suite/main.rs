@@ -95,5 +95,6 @@ mod upgrades;
 mod varied_scenarios;
 mod vectors;
 mod view;
+mod view_details;
 mod why;
 mod written;

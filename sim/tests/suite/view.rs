@@ -20,27 +20,28 @@ use trial::world::World;
 use trial::world::nodes::Status;
 
 /// The scenarios whose traces are tested. They cover elections, groups, power losses, quorums and reassignments.
-const STORIES: [&str; 6] = [
+const STORIES: [&str; 7] = [
     "truncation/high-watermark",
     "quorum/quick-restart-after-kill",
     "replication/min-isr",
     "groups/cooperative",
     "durability/page-cache",
+    "log/compaction",
     "quorum/dynamic-voter-loses-its-disk",
 ];
 
-fn story(name: &str) -> Ready {
+pub(super) fn story(name: &str) -> Ready {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name).with_extension("json");
     parse::read(&path, None, &[]).expect("a valid scenario")
 }
 
-fn seen(ready: &Ready, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
+pub(super) fn seen(ready: &Ready, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
     run_kept(ready, first_era(ready), seed_of(ready, None), Some(onlooker)).expect("the scenario runs")
 }
 
 /// Returns the value of a field in a run's trace, as of event number `event`. The trace stores the field's history in
 /// `changes`, as a list of (event number, new value) pairs.
-fn after(changes: &Value, event: u64) -> Value {
+pub(super) fn after(changes: &Value, event: u64) -> Value {
     let all = changes.as_array().expect("a list of changes");
     let until = all.iter().take_while(|change| change[0].as_u64().expect("an event") <= event);
     until.last().map_or(Value::Null, |change| change[1].clone())

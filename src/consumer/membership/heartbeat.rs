@@ -9,7 +9,7 @@ use crate::error::KafkaError;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
 use crate::messages::{ApiKey, Request};
-use crate::time::Time;
+use crate::time::{Micros, Time};
 
 impl Membership {
     /// Runs the heartbeat thread. Returns the Heartbeat, LeaveGroup or FindCoordinator request that is due.
@@ -45,6 +45,13 @@ impl Membership {
     /// Returns the time at which the member leaves the group unless the application polls first.
     fn leaves_at(&self) -> Time {
         if self.era.rules.silent_application.leaves() { self.poll_ends_at } else { Time::NEVER }
+    }
+
+    /// Returns the time by which the application must poll to stay in the group, and `max.poll.interval.ms`. Returns
+    /// `None` if the heartbeat thread is not checking that deadline.
+    pub fn poll_deadline(&self) -> Option<(Time, Micros)> {
+        let is_checked = self.deadline() != Time::NEVER && self.leaves_at() != Time::NEVER;
+        is_checked.then(|| (self.leaves_at(), self.settings.max_poll_interval))
     }
 
     /// Returns when the heartbeat thread ([`Self::background`]) must run next.
