@@ -37,25 +37,22 @@ export function parting(run, other) {
 
 /**
  * Renders the other run at the time of this run's selected event.
- * @param {Run} run
+ * @param {import("./run.js").Moment} moment
  * @param {Run} other
- * @param {number} event an event of `run`
- * @param {number} since
- * @param {number} chosen the index of the selected partition
- * @param {Set<string>} meant
  */
-export function beside(run, other, event, since, chosen, meant) {
+export function beside(moment, other) {
+  const { run, event, since } = moment;
   const there = other.eventAt(run.times[event]);
   const before = other.eventAt(run.times[since]);
   const told = other.trace.story.filter((line) => line.node !== undefined && line.event <= there).pop();
-  const name = run.trace.partitions[chosen]?.name;
+  const name = moment.partition?.name;
   const partition = other.trace.partitions.find((one) => one.name === name);
   return h(
     "section",
     { class: "beside" },
-    h("h3", {}, `Second run: ${called(other, run)}`, h("small", {}, " at the same time")),
+    h("h2", {}, `Second run: ${called(other, run)}`, h("small", {}, " at the same time")),
     told && h("p", {}, h("span", { class: "time" }, `${Math.floor(told.time)} `), h("b", {}, `${told.who} `), told.text),
-    partition && replicas(other, partition, there, before, meant),
+    partition && replicas({ ...moment, run: other, event: there, since: before, record: undefined }, partition),
   );
 }
 
@@ -63,19 +60,18 @@ export function beside(run, other, event, since, chosen, meant) {
  * Renders the first difference between the two runs, and the result of the other run.
  * @param {Run} run
  * @param {Run} other
- * @param {(place: number) => void} go
  */
-export function comparison(run, other, go) {
+export function comparison(run, other) {
   const parts = parting(run, other);
   const says = (/** @type {Told | undefined} */ told) => (told ? `${inSeconds(Math.floor(told.time))}: ${told.who ?? "VIOLATED"} ${told.text.split("\n")[0]}` : "no further events");
   const row = (/** @type {Run} */ one, /** @type {Run} */ two, /** @type {Told | undefined} */ told) =>
     h("tr", {}, h("th", { scope: "row" }, called(one, two)), h("td", {}, says(told)), h("td", { class: one.trace.end?.is_broken ? "verdict broken" : "" }, one.trace.end?.in_full));
   const head = h("tr", {}, ...["", "first difference", "result"].map((name) => h("th", { scope: "col" }, name)));
   return [
-    h("h3", {}, "Side by side"),
+    h("h2", {}, "Side by side"),
     parts ? h("table", { class: "parting" }, h("thead", {}, head), h("tbody", {}, row(run, other, parts.one), row(other, run, parts.two))) : h("p", {}, "Both runs have the same story."),
-    parts && h("button", { type: "button", onclick: () => go(parts.place) }, "Go to the first difference"),
-    h("h3", {}, called(other, run)),
+    parts && h("button", { type: "button", "data-do": "line", "data-value": parts.place }, "Go to the first difference"),
+    h("h2", {}, called(other, run)),
     ...ending(other, false).slice(1),
   ];
 }

@@ -17,7 +17,7 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /**
- * @param {HTMLElement} element
+ * @param {Element} element
  * @param {Record<string, string | number | boolean | undefined | ((event: any) => void)>} attributes
  * @param {Child[]} children
  */
@@ -27,7 +27,72 @@ function decorate(element, attributes, children) {
     else if (value === true) element.setAttribute(name, "");
     else if (value !== false && value !== undefined) element.setAttribute(name, String(value));
   }
-  element.append(...children.filter((child) => child !== null && child !== undefined && child !== false).map((child) => (typeof child === "number" ? String(child) : child)));
+  for (const node of nodesOf(children)) element.append(node);
+}
+
+/** @param {Child[]} children */
+function nodesOf(children) {
+  return children.filter((child) => child || child === 0).map((child) => (child instanceof Node ? child : new Text(String(child))));
+}
+
+/**
+ * Creates an SVG element.
+ * @param {string} tag
+ * @param {Record<string, string | number | undefined>} attributes
+ * @param {Child[]} children
+ */
+export function svg(tag, attributes, ...children) {
+  const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  decorate(element, attributes, children);
+  return element;
+}
+
+/**
+ * Gives an element new children, but changes the existing ones in place. The focus, scroll positions and a click in
+ * progress therefore survive while a run plays. Event listeners are not copied, so the children must use `data-do`.
+ * @param {Element} parent
+ * @param {Child[]} children
+ */
+export function patch(parent, children) {
+  const [existing, wanted] = [[...parent.childNodes], nodesOf(children)];
+  wanted.forEach((node, index) => {
+    const old = existing[index];
+    if (!old) parent.append(node);
+    else if (old.isEqualNode(node)) return;
+    else if (old instanceof Element && node instanceof Element && old.tagName === node.tagName) {
+      for (const name of old.getAttributeNames()) if (!node.hasAttribute(name)) old.removeAttribute(name);
+      for (const { name, value } of node.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+      patch(old, [...node.childNodes]);
+    } else old.replaceWith(node);
+  });
+  existing.slice(wanted.length).forEach((old) => old.remove());
+}
+
+/** Wraps a table that may be wider than the page. @param {string} label @param {HTMLElement} table */
+export const scrollable = (label, table) => h("div", { class: "scrollable", role: "group", tabindex: 0, "aria-label": label }, table);
+
+export const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+
+/** Lists the first names, and counts the others. @param {string[]} names */
+export function few(names, most = 3) {
+  return names.slice(0, most).join(", ") + (names.length > most ? ` and ${names.length - most} more` : "");
+}
+
+/**
+ * Groups items by a key.
+ * @template T, K
+ * @param {T[]} items
+ * @param {(item: T) => K} keyOf
+ */
+export function grouped(items, keyOf) {
+  /** @type {Map<K, T[]>} */
+  const groups = new Map();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)?.push(item);
+  }
+  return groups;
 }
 
 /**

@@ -1,145 +1,154 @@
-// Renders the replicas of a partition at one event: the leader, the ISR, and each log as a row of cells, one per batch.
+// Renders logs as rows of cells, one per batch, and the replicas of a partition as a table.
 
 import { after } from "./run.js";
-import { h } from "./dom.js";
+import { few, h } from "./dom.js";
+import { copiesOf, isCleanup, isRemoved, lacking, outcomes, REMOVALS, stored } from "./records.js";
 
-/** @typedef {import("./run.js").Run} Run */
+/** @typedef {import("./run.js").Moment} Moment */
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
+/** @typedef {import("./records.js").Copy} Copy */
+/** A line between two batches, before the record at `offset`. @typedef {{ offset: number, element: HTMLElement }} Flag */
 
-/** The number of batches shown from the end of a log. */
+/** The number of batches that the table of replicas shows from the end of a log. */
 const CELLS = 12;
-/** How many of a log's last batches are searched for recently removed ones. */
-const LATELY = 400;
 
 /** A symbol for each replica role, so that roles can be distinguished without colour. */
-export const SHAPES = {
-  leader: "◆",
-  follower: "○",
-  neither: "·",
-  paused: "‖",
-  down: "✕",
-  unknown: "?",
-};
+export const SHAPES = { leader: "◆", follower: "○", neither: "·", paused: "‖", down: "✕", unknown: "?" };
 
 /** The label of each replica role. */
-const PARTS = {
-  leader: "leader",
-  follower: "follower",
-  neither: "no role",
-  paused: "paused",
-  down: "down",
-  unknown: "down, disk state unknown",
-};
+export const PARTS = { leader: "leader", follower: "follower", neither: "no role", paused: "paused", down: "down", unknown: "down, disk state unknown" };
 
 /**
- * Returns the last batches of a log after `event`, and the batches that were removed after the event `since`.
- * @param {Replica} replica
- * @param {number} event
- * @param {number} since
+ * Renders a batch as a button that follows it.
+ * @param {Moment} moment
+ * @param {Partition} partition
+ * @param {Copy} copy
+ * @param {(string | false | undefined)[]} states further classes
+ * @param {string} [caption] makes a large cell, with the offsets above the name and this text below it
  */
-export function cells(replica, event, since) {
-  const { log } = replica;
-  const there = [];
-  const gone = [];
-  let more = false;
-  for (let index = log.length - 1; index >= 0; index--) {
-    const [from, until] = log[index];
-    if (from > event) continue;
-    if (until === null || until > event) {
-      if (there.length === CELLS) {
-        more = true;
-        break;
-      }
-      there.push(log[index]);
-    } else if (until > since && log.length - index < LATELY) {
-      gone.push(log[index]);
-    }
-  }
-  const inOrder = (/** @type {import("./run.js").Cell} */ one, /** @type {import("./run.js").Cell} */ other) => one[2] - other[2];
-  return { there: there.sort(inOrder), gone: gone.sort(inOrder).slice(0, CELLS), more };
+export function batchCell({ since, meant, record }, partition, { from, base, last, epoch, name, id, batch }, states, caption) {
+  const key = id === null || record === undefined ? undefined : `${partition.name}:${id}`;
+  const offsets = base === last ? `offset ${base}` : `offsets ${base} to ${last}`;
+  const classes = ["cell", `epoch-${Math.max(0, epoch) % 6}`, from > since && "fresh", meant.has(name) && "meant", key && key === record && "followed", caption !== undefined && "large", ...states];
+  const title = [`${name}: ${offsets}`, epoch >= 0 && `leader epoch ${epoch}`, ...states].filter(Boolean).join(", ");
+  const content = caption === undefined ? [name, epoch >= 0 && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, caption)];
+  return h(key ? "button" : "span", { class: classes.filter(Boolean).join(" "), title, "data-do": key && "follow", "data-value": key }, ...content);
 }
 
 /**
- * Renders a log as cells, with markers for the last stable offset and the high watermark, then its open transactions.
- * @param {Run} run
- * @param {Replica} replica
- * @param {number} event
- * @param {number} since
- * @param {Set<string>} meant
+ * Returns cells and flags in offset order. Each run of batches that is not shown becomes one note.
+ * @param {Copy[]} copies
+ * @param {Flag[]} flags
+ * @param {(copy: Copy, index: number) => HTMLElement | false} cellOf
  */
-function log(run, replica, event, since, meant) {
-  const { part } = run.part(replica, event);
-  if (part === "unknown") return h("td", { class: "log" }, "unknown until the broker restarts");
-  const mark = part === "down" ? undefined : after(replica.high_watermark, event);
-  const start = after(replica.start, event) ?? 0;
-  const { there, gone, more } = cells(replica, event, since);
-  const line = h("td", { class: "log" });
-  if (start > 0) line.append(h("span", { class: "from" }, `from ${start}`));
-  if (more) line.append(h("span", { class: "from", title: "earlier batches" }, "…"));
-  let stable = part === "down" ? null : (after(replica.last_stable_offset ?? [], event) ?? null);
-  let isDrawn = mark === undefined;
-  const bar = () => h("span", { class: "mark", title: `high watermark ${mark}: records to the left are committed` });
-  for (const [from, , base, last, epoch, name] of there) {
-    if (stable !== null && stable <= last) {
-      line.append(h("span", { class: "stable", title: `last stable offset ${stable}: read_committed consumers can read the records to the left` }));
-      stable = null;
-    }
-    if (!isDrawn && mark !== undefined && mark <= base) {
-      line.append(bar());
-      isDrawn = true;
-    }
-    const offsets = base === last ? `offset ${base}` : `offsets ${base} to ${last}`;
-    const fresh = (from > since ? " fresh" : "") + (meant.has(name) ? " meant" : "");
-    const open = mark !== undefined && base >= mark ? " open" : "";
-    const cell = h("span", { class: `cell epoch-${Math.max(0, epoch) % 6}${fresh}${open}`, title: `${name}: ${offsets}${epoch < 0 ? "" : `, leader epoch ${epoch}`}` }, name);
-    if (epoch >= 0) cell.append(h("sub", {}, epoch));
-    line.append(cell);
-  }
-  if (!isDrawn) line.append(bar());
-  for (const [, , base, , epoch, name] of gone) {
-    const cell = h("span", { class: "cell gone", title: `${name} at offset ${base} has just been removed` }, name);
-    if (epoch >= 0) cell.append(h("sub", {}, epoch));
-    line.append(cell);
-  }
-  const transactions = part === "down" ? [] : (after(replica.open_transactions ?? [], event) ?? []);
-  for (const [id, epoch, first] of transactions) {
-    line.append(h("span", { class: "from transaction", title: `producer id ${id}, epoch ${epoch}` }, `transaction open from ${first}`));
-  }
+export function withFlags(copies, flags, cellOf) {
+  const waiting = [...flags].sort((one, other) => one.offset - other.offset);
+  /** @type {HTMLElement[]} */
+  const line = [];
+  let skipped = 0;
+  const add = (/** @type {HTMLElement[]} */ ...elements) => {
+    if (skipped > 0) line.push(h("span", { class: "from", title: `${skipped} batches are not shown` }, `…${skipped}…`));
+    skipped = 0;
+    line.push(...elements);
+  };
+  copies.forEach((copy, index) => {
+    while (waiting.length > 0 && waiting[0].offset <= copy.last) add(...waiting.splice(0, 1).map(({ element }) => element));
+    const cell = cellOf(copy, index);
+    if (cell) add(cell);
+    else skipped++;
+  });
+  add(...waiting.map(({ element }) => element));
   return line;
 }
 
 /**
- * Renders all replicas of a partition.
- * @param {Run} run
- * @param {Partition} partition
- * @param {number} event
- * @param {number} since changes after this event are highlighted
- * @param {Set<string>} meant the names that the selected line mentions
+ * Returns a flag with a visible label.
+ * @param {string} kind
+ * @param {number} offset
+ * @param {string} label
+ * @returns {Flag}
  */
-export function replicas(run, partition, event, since, meant) {
+export const labelledFlag = (kind, offset, label) => ({ offset, element: h("span", { class: `flag ${kind}` }, `${label} ${offset}`) });
+
+/**
+ * Renders the end of a log, with bars at the last stable offset and the high watermark, and the batches that have just
+ * been removed.
+ * @param {Moment} moment
+ * @param {Partition} partition
+ * @param {Replica} replica
+ * @param {number} most the number of batches to show
+ */
+export function logLine(moment, partition, replica, most) {
+  const { run, event, since } = moment;
+  const { part } = run.part(replica, event);
+  if (part === "unknown") return [h("small", {}, "unknown until the broker restarts")];
+  const [mark, stable] = part === "down" ? [] : [after(replica.high_watermark, event), after(replica.last_stable_offset ?? [], event)];
+  const start = after(replica.start, event) ?? 0;
+  /** @type {Flag[]} */
+  const flags = [];
+  if (start > 0) flags.push({ offset: start, element: h("span", { class: "from", title: "log start offset" }, `from ${start}`) });
+  if (typeof stable === "number") flags.push({ offset: stable, element: h("span", { class: "stable", title: `last stable offset ${stable}: read_committed consumers can read the records to the left` }) });
+  if (mark !== undefined) flags.push({ offset: mark, element: h("span", { class: "mark", title: `high watermark ${mark}: records to the left are committed` }) });
+  const copies = stored(partition, replica, event);
+  const states = outcomes(replica, copies, event);
+  const line = withFlags(copies, flags, (copy, index) => index >= copies.length - most && batchCell(moment, partition, copy, [states.get(copy), copy.base >= (mark ?? Infinity) && "uncommitted"]));
+  const gone = copiesOf(partition, replica).filter((copy) => isRemoved(copy, event) && !isRemoved(copy, since));
+  return [...line, ...gone.slice(0, most).map((copy) => batchCell(moment, partition, copy, ["gone"]))];
+}
+
+/**
+ * Renders whether a replica is in the ISR of the cluster metadata.
+ * @param {Moment} moment
+ * @param {Partition} partition
+ * @param {Replica} replica
+ */
+export function isrLabel({ run, event }, partition, replica) {
+  if (!after(partition.agreed, event)?.isr.includes(replica.node)) return h("span", { class: "out" }, "not in the ISR");
+  return run.life(replica.node, event) === "up" ? h("span", { class: "in" }, "in the ISR") : h("span", { class: "in stale" }, "still in the ISR");
+}
+
+/**
+ * Renders the acknowledged batches that a replica lacks, and says whether it had them before.
+ * @param {Moment} moment
+ * @param {Partition} partition
+ * @param {Replica} replica
+ */
+export function lackNote({ run, event }, partition, replica) {
+  const missing = lacking(partition, replica, event);
+  if (missing.length === 0 || run.part(replica, event).part === "unknown") return null;
+  const own = copiesOf(partition, replica).find((copy) => copy.id === missing[0].id && isRemoved(copy, event) && !isCleanup(copy));
+  const rule = own && run.trace.story.find((told) => told.event === own.until && told.fact?.kind === "Truncated")?.rule;
+  return h("span", { class: own ? "lacks bad" : "lacks" }, `lacks acknowledged ${few(missing.map(({ name }) => name))}`, own?.removal && ` (${missing.length > 1 ? `${own.name} ` : ""}${REMOVALS[own.removal]}${rule?.value === "to-high-watermark" ? " to its high watermark" : ""})`);
+}
+
+/**
+ * Renders all replicas of a partition.
+ * @param {Moment} moment
+ * @param {Partition} partition
+ */
+export function replicas(moment, partition) {
+  const { run, event } = moment;
   const agreed = after(partition.agreed, event);
-  const names = run.trace.nodes;
-  if (!agreed) return h("section", { class: "partition" }, h("h3", {}, partition.name), h("p", {}, "does not exist at this time"));
-  const leader = agreed.leader === null ? "none" : names[agreed.leader].name;
-  const isr = agreed.isr.map((node) => names[node].id ?? names[node].name).join(", ");
+  if (!agreed) return h("section", { class: "partition" }, h("h2", {}, partition.name), h("p", {}, "does not exist at this time"));
+  const leader = agreed.leader === null ? "none" : run.name(agreed.leader);
+  const isr = agreed.isr.map((node) => run.trace.nodes[node].id).join(", ");
   const order = (/** @type {Replica} */ replica) => (agreed.assigned.indexOf(replica.node) + 99) % 99;
   const rows = [...partition.replicas].sort((one, other) => order(one) - order(other)).map((replica) => {
     const { part, epoch } = run.part(replica, event);
-    const inSync = agreed.isr.includes(replica.node);
     return h(
       "tr",
-      { class: `replica ${part}`, "data-node": names[replica.node].name, "data-part": part },
-      h("th", { scope: "row" }, h("span", { class: "shape", "aria-hidden": "true" }, SHAPES[part]), names[replica.node].name),
+      { class: `replica ${part}`, "data-node": run.name(replica.node), "data-part": part },
+      h("th", { scope: "row" }, h("span", { class: "shape", "aria-hidden": "true" }, SHAPES[part]), run.name(replica.node)),
       h("td", { class: "part" }, PARTS[part], epoch >= 0 && h("small", {}, ` epoch ${epoch}`)),
-      h("td", { class: inSync ? "in" : "out" }, inSync ? "in sync" : "not in sync"),
-      log(run, replica, event, since, meant),
+      h("td", {}, isrLabel(moment, partition, replica)),
+      h("td", { class: "log" }, ...logLine(moment, partition, replica, CELLS)),
     );
   });
   return h(
     "section",
     { class: "partition", "data-partition": partition.name },
-    h("h3", {}, partition.name, h("small", {}, ` leader in the cluster metadata: ${leader}, epoch ${agreed.epoch}; ISR {${isr}}`)),
+    h("h2", {}, partition.name, h("small", {}, ` leader in the cluster metadata: ${leader}, epoch ${agreed.epoch}; ISR {${isr}}`)),
     h("table", { class: "replicas" }, h("tbody", {}, ...rows)),
   );
 }

@@ -1,80 +1,129 @@
-// The page that shows a run. One event is selected, and every panel shows the state after that event.
+// The page that shows a run. One moment is selected, and every panel shows the state at that moment.
 
 import { FORMAT, Run } from "./run.js";
-import { h, inSeconds } from "./dom.js";
-import { replicas, SHAPES } from "./logs.js";
+import { h, inSeconds, patch } from "./dom.js";
 import { Overview } from "./overview.js";
 import { lanesOf, rowsOf } from "./rows.js";
-import { Timeline } from "./timeline.js";
-import { ending, groups, ledTo, metrics, why } from "./aside.js";
-import { charts } from "./charts.js";
+import { captionOf, Timeline } from "./timeline.js";
+import { ending, ledTo, why } from "./aside.js";
 import { beside, called, comparison } from "./beside.js";
+import { metrics } from "./metrics.js";
+import { countdowns } from "./countdowns.js";
+import { alerts } from "./alerts.js";
+import { Diagram } from "./cluster.js";
+import { journey } from "./journey.js";
+import { focusOf, VIEWS } from "./subjects.js";
+import { Player } from "./player.js";
+import { Hands } from "./hands.js";
+import { Filter } from "./filter.js";
+import { Slides } from "./slides.js";
 
 /** @typedef {import("./rows.js").Row} Row */
-
-/** Up to this many partitions, all logs are shown. With more, only the selected partition is shown. */
-const PARTITIONS = 2;
+/**
+ * What the reader has chosen to see.
+ * @typedef {{ view: string, partition: string, group: string, record: string | null, story: boolean, slides: boolean, metrics: boolean, allMetrics: boolean }} Choices
+ */
 
 /** The page of a run. */
-class Page {
-  /** @param {import("./run.js").Trace} trace */
-  constructor(trace) {
-    this.run = new Run(trace);
+export class Page {
+  /**
+   * @param {import("./run.js").Trace} given
+   * @param {{ choices: Choices, player: Player, hands: Hands | null } | null} previous the page of the same session before the latest click
+   */
+  constructor(given, previous) {
+    this.run = new Run(given);
+    const { trace } = this.run;
     this.other = trace.beside ? new Run(trace.beside) : null;
     this.all = rowsOf(this.run);
     /** The rows that are currently visible. */
     this.rows = this.all;
-    this.isOpen = false;
-    this.allMetrics = false;
-    this.partition = 0;
-    const questions = this.all.filter(({ told }) => told?.kind === "asks");
-    this.questions = questions;
+    /** Whether this is a hands-on session, which hides the future and goes on when the run ends. */
+    this.isLive = typeof trace.hands_on?.at_us === "number";
+    /** @type {Choices} */
+    this.choices = { ...focusOf(trace), story: !this.isLive, metrics: false, allMetrics: false, ...previous?.choices, slides: Boolean(trace.tour), record: null };
+    this.questions = this.all.filter(({ told }) => told?.kind === "asks" && !this.isLive);
     /** The questions that were answered or skipped. @type {Set<Row>} */
     this.answered = new Set();
+    /** The selected moment: a row, and an event and a time at or after that row. */
     this.now = this.all[0];
+    this.event = this.now.event;
+    this.micros = this.run.times[this.event];
+
     this.timeline = new Timeline(this.run, lanesOf(this.run, this.all), (row) => this.go(row), (row) => this.answer(row));
+    this.filter = new Filter(this.run, this.all, () => this.choose({}));
+    /** @type {Player} */
+    this.player = new Player(this);
+    /** @type {Slides} */
+    this.slides = new Slides(this);
+    /** @type {Hands | null} */
+    this.hands = trace.hands_on ? new Hands(this) : null;
+    this.diagram = new Diagram(this.run, this.hands !== null);
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
     /** One overview per run, all on the same time scale. */
-    this.overviews = runs.map((run) => {
-      const name = this.other ? called(run, run === this.run ? this.other : this.run) : "";
-      return new Overview(run, until, name, (micros) => this.goTo(this.run.eventAt(micros)), (partition) => this.choose(partition));
-    });
-    this.state = h("div", { class: "state", tabindex: 0, "aria-label": "Cluster state at the selected event" });
-    this.clock = h("output", { class: "clock" });
-    this.said = h("p", { class: "said", "aria-live": "polite" });
-    this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected event", oninput: () => this.go(this.rows[Number(this.slider.value)]) });
-    const every = h("input", { type: "checkbox", id: "every", onchange: () => this.open(every.checked) });
-    this.every = every;
+    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros)));
+    this.tabs = h("span", { class: "tabs" });
+    this.toggles = h("span", { class: "toggles" });
+    this.partitions = this.chooser("Partition", trace.partitions, (partition) => this.choose({ partition }));
+    this.groups = this.chooser("Group", trace.groups, (group) => this.choose({ group }));
+    this.caption = h("p", { class: "caption" });
+    this.status = h("div", { class: trace.timers.length > 1 ? "status with-timers" : "status" });
+    this.panels = h("div", { class: "panels" });
+    // In a hands-on session, countdowns are below the diagram, so that they do not move what the user aims at.
+    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.panels);
+    this.clock = h("span", { class: "clock" });
+    this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected moment", oninput: () => (this.isLive ? this.moveTo(this.run.times[0] + Number(this.slider.value) * 1e5) : this.go(this.rows[Number(this.slider.value)])) });
+    this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
+    document.body.replaceChildren(...this.layout());
+
+    if (previous) this.player.speeds.value = previous.player.speeds.value;
+    if (trace.tour) this.select(this.slides.rows[0]);
+    this.follow();
+    if (this.isLive) {
+      this.moveTo(trace.hands_on?.at_us ?? 0);
+      this.player.play();
+      /** @type {HTMLElement | null} */ (document.querySelector(previous?.hands?.clicked || ".play"))?.focus({ preventScroll: true });
+    }
+  }
+
+  /**
+   * @param {string} label
+   * @param {{ name: string }[]} options
+   * @param {(name: string) => void} choose
+   */
+  chooser(label, options, choose) {
+    /** @type {HTMLSelectElement} */
+    const select = h("select", { "aria-label": label, hidden: options.length < 2, onchange: () => choose(select.value) }, ...options.map(({ name }) => h("option", { value: name }, name)));
+    return select;
+  }
+
+  /** @returns {HTMLElement[]} */
+  layout() {
+    const { head } = this.run.trace;
     const button = (/** @type {string} */ sign, /** @type {string} */ title, /** @type {() => void} */ onclick) => h("button", { type: "button", title, "aria-label": title, onclick }, sign);
-    const { head } = trace;
-    const facts = [head.era, `seed ${head.seed}`, ...head.set, ...head.rules.map(({ name, value }) => `${name}: ${value}`)];
-    this.skip = h("button", { type: "button", class: "skip", onclick: () => this.skipQuestions() }, "Skip the questions");
-    document.body.append(
-      h("header", {}, h("h1", {}, head.title), h("p", { class: "facts", title: "release, seed, and the rules that affected this run" }, `Kafka ${facts.join(" · ")}`), questions.length === 0 && h("p", { class: "about" }, head.about.join(" "))),
-      ...this.overviews.map(({ element }) => element),
+    const rules = head.rules.map(({ name, value }) => `${name}: ${value}`);
+    const facts = [`Kafka ${head.era}`, `seed ${head.seed}`, ...head.set, ...rules.filter((rule) => rule.endsWith("(override)"))];
+    const about = [this.questions.length === 0 && head.about.join(" "), rules.length > 0 && `Rules that affected this run: ${rules.join(" · ")}`, "Keys: p play, ← → step, Home, End, f next fault, m all messages, s story, / search. Click a record to follow it."];
+    return [
+      h("header", {}, h("h1", {}, head.title), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, text)))),
+      h("section", { class: "overviews", "aria-label": "Overview of the run" }, ...this.overviews.map(({ element }) => element)),
       h(
         "nav",
-        { "aria-label": "Event navigation" },
+        { class: "controls", "aria-label": "Event navigation" },
+        this.player.button,
+        this.player.speeds,
         button("|◀", "First event (Home)", () => this.step(-Infinity)),
         button("◀", "Previous event (←)", () => this.step(-1)),
         button("▶", "Next event (→)", () => this.step(1)),
         button("▶|", "Last event (End)", () => this.step(Infinity)),
         button("▶▼", "Next fault or violation (f)", () => this.seek()),
         this.slider,
-        this.clock,
-        h("label", { for: "every", title: "Also show messages that caused no story line (m)" }, every, " all messages"),
-        questions.length > 0 && this.skip,
+        this.skip,
       ),
-      h("main", {}, this.state, this.timeline.element),
-      legend(),
-      this.said,
-    );
-    addEventListener("keydown", (event) => this.key(event));
-    addEventListener("hashchange", () => this.follow());
-    // Render all rows for printing, because paper cannot load more.
-    addEventListener("beforeprint", () => this.timeline.render(0, this.rows.length));
-    this.follow();
+      this.slides.element,
+      h("nav", { "aria-label": "Views" }, this.tabs, this.partitions, this.groups, this.clock, this.toggles),
+      h("main", {}, this.state, h("section", { class: "story", "aria-label": "Story" }, this.filter.element, this.timeline.element), this.hands?.menu),
+    ];
   }
 
   /** The first unanswered question. */
@@ -82,67 +131,98 @@ class Page {
     return this.questions.find((row) => !this.answered.has(row));
   }
 
-  /** Recomputes the visible rows: up to the first unanswered question, with all messages only if selected. */
+  /** The last event that the reader may see. */
+  get limit() {
+    return this.question?.event ?? this.run.last;
+  }
+
+  /** @returns {import("./run.js").Moment} */
+  get moment() {
+    const { run, now, event, micros, choices } = this;
+    // Highlight changes since the last row of an earlier event, because several rows can share one event.
+    const since = event === now.event ? Math.min(event, this.nearest(event - 1).event) : event;
+    const meant = new Set((now.told?.text ?? now.arrow?.words ?? "").split(/[\s,:;()]+/));
+    const [partition, group] = [run.trace.partitions.find(({ name }) => name === choices.partition), run.trace.groups.find(({ name }) => name === choices.group)];
+    return { run, event, micros, since, meant, partition, group, record: choices.record };
+  }
+
+  /** Recomputes the visible rows: those that the filter selects, up to the first unanswered question. */
   refill() {
-    const { question } = this;
-    const until = question ? this.all.indexOf(question) + 1 : this.all.length;
-    this.rows = this.all.slice(0, until).filter((row) => row.matters || this.isOpen);
-    if (!this.rows.includes(this.now)) this.now = this.nearest(this.now.event);
-    this.slider.max = String(this.rows.length - 1);
+    const { question, run } = this;
+    this.rows = this.filter.apply(question ? this.all.slice(0, this.all.indexOf(question) + 1) : this.all, this.now);
+    this.slider.max = String(this.isLive ? Math.floor((run.ends - run.times[0]) / 1e5) : this.rows.length - 1);
     this.skip.hidden = !question;
-    this.timeline.fill(this.rows, this.run.trace.partitions[this.partition], this.now);
-    const go = (/** @type {number} */ place) => this.go(this.rows.find((row) => row.place === place));
-    const end = [...ending(this.run, this.questions.length > 0), ...(this.other ? comparison(this.run, this.other, go) : [])];
-    this.timeline.end.replaceChildren(...(question ? [] : end.filter((part) => part instanceof Node)));
+    if (!this.rows.includes(this.now)) this.select(this.nearest(this.event));
+    this.timeline.fill(this.rows, this.moment.partition, this.now);
+    const end = [...ending(run, this.questions.length > 0), ...(this.other ? comparison(run, this.other) : [])];
+    patch(this.timeline.end, question || this.isLive ? [] : end);
   }
 
   /**
-   * Returns the last visible row at or before an event.
+   * Returns the last visible row at or before an event, or the first row.
    * @param {number} event
    * @returns {Row}
    */
   nearest(event) {
-    const rows = this.rows;
-    let found = rows[0];
-    for (const row of rows) {
-      if (row.event > event) break;
-      found = row;
-    }
-    return found;
+    const later = this.rows.findIndex((row) => row.event > event);
+    return this.rows[later < 0 ? this.rows.length - 1 : Math.max(0, later - 1)];
   }
 
-  /** Selects the row that the URL fragment names. Questions before that row count as answered. */
-  follow() {
-    const key = decodeURIComponent(location.hash.slice(1));
-    const row = this.all.find((one) => one.key === key) ?? (/^\d+$/.test(key) ? this.nearest(Number(key)) : null);
-    if (row) {
-      const place = this.all.indexOf(row);
-      this.questions.filter((question) => this.all.indexOf(question) < place).forEach((question) => this.answered.add(question));
-      if (!row.matters) this.every.checked = this.isOpen = true;
-      this.now = row;
-    }
+  /** Makes a row visible. The questions before it count as answered. @param {Row} row */
+  reveal(row) {
+    if (this.rows.includes(row)) return;
+    this.questions.filter((question) => this.all.indexOf(question) < this.all.indexOf(row)).forEach((question) => this.close(question));
+    this.filter.clear();
+    this.filter.messages.checked ||= !row.matters;
     this.refill();
-    this.show();
   }
 
-  /** @param {Row | undefined} row */
+  /** Selects the row that the URL fragment names. */
+  follow() {
+    const key = this.isLive ? "" : location.hash.slice(1);
+    const row = this.all.find((one) => one.key === key) ?? (/^\d+$/.test(key) ? this.nearest(Number(key)) : this.now);
+    this.refill();
+    this.reveal(row);
+    this.select(row);
+  }
+
+  /**
+   * Selects a moment without stopping the player.
+   * @param {Row} row
+   * @param {number} event
+   * @param {number} micros
+   */
+  select(row, event = row.event, micros = this.run.times[event]) {
+    const arrow = row !== this.now && event === row.event && row.arrow;
+    [this.now, this.event, this.micros] = [row, event, micros];
+    this.show();
+    if (arrow) this.diagram.links.sendSelected(arrow, this.player.speed);
+  }
+
+  /** Selects a time, which may lie between two rows. @param {number} micros */
+  moveTo(micros) {
+    const time = Math.max(this.run.times[0], Math.min(micros, this.question ? this.run.times[this.limit] : this.run.ends));
+    const event = Math.min(this.run.eventAt(time), this.limit);
+    this.select(this.nearest(event), event, time);
+  }
+
+  /** Stops the player, and selects a row. @param {Row | undefined} row */
   go(row) {
     if (!row) return;
-    this.now = row;
+    this.player.pause();
+    this.reveal(row);
     history.replaceState(null, "", `#${row.key}`);
-    this.show();
-  }
-
-  /** @param {number} event */
-  goTo(event) {
-    this.go(this.nearest(event));
+    this.select(row);
   }
 
   /** @param {number} by */
   step(by) {
-    const rows = this.rows;
-    const place = Math.max(0, Math.min(rows.length - 1, rows.indexOf(this.now) + by));
-    this.go(rows[place]);
+    // While the story is hidden, there is no field for a guess.
+    if (by === 1 && this.now === this.question && !this.choices.story) {
+      this.answer(this.now);
+      return;
+    }
+    this.go(this.rows[Math.max(0, Math.min(this.rows.length - 1, this.rows.indexOf(this.now) + by))]);
     if (by > 0 && this.now === this.question) this.timeline.element.querySelector("input")?.focus();
   }
 
@@ -157,111 +237,137 @@ class Page {
     this.go(next ?? rows[rows.length - 1]);
   }
 
-  /** @param {Row} row */
-  answer(row) {
-    this.answered.add(row);
+  /** Counts a question as answered. @param {Row} question */
+  close(question) {
+    this.answered.add(question);
+    this.timeline.guesses.set(question.key, this.timeline.guesses.get(question.key) ?? "");
+  }
+
+  /** @param {Row} question */
+  answer(question) {
+    this.close(question);
     this.refill();
     this.step(1);
   }
 
   skipQuestions() {
-    this.questions.forEach((row) => this.answered.add(row));
-    this.questions.forEach(({ key }) => this.timeline.guesses.has(key) || this.timeline.guesses.set(key, ""));
+    this.questions.forEach((question) => this.close(question));
+    this.choose({});
+  }
+
+  /** @param {Partial<Choices>} choices */
+  choose(choices) {
+    Object.assign(this.choices, choices);
     this.refill();
     this.show();
   }
 
-  /** @param {boolean} isOpen */
-  open(isOpen) {
-    this.isOpen = this.every.checked = isOpen;
-    this.refill();
-    this.show();
-  }
-
-  /** @param {number} partition */
-  choose(partition) {
-    this.partition = partition;
-    this.refill();
-    this.show();
+  /** Performs the action that an element names in `data-do`, with the argument in `data-value`. @param {Element} element */
+  act(element) {
+    const { choices, filter, hands, slides } = this;
+    const value = element.getAttribute("data-value") ?? "";
+    /** @type {Record<string, () => void>} */
+    const actions = {
+      view: () => this.choose({ view: value }),
+      partition: () => this.choose({ partition: value }),
+      story: () => this.choose({ story: choices.slides || !choices.story, slides: false }),
+      slides: () => {
+        filter.clear();
+        this.choose({ slides: !choices.slides });
+        if (choices.slides) this.go(slides.rows[Math.max(0, slides.index)]);
+      },
+      metrics: () => this.choose({ metrics: !choices.metrics }),
+      "all-metrics": () => this.choose({ allMetrics: !choices.allMetrics }),
+      follow: () => {
+        this.choose({ record: value === choices.record ? null : value });
+        this.panels.querySelector(".journey")?.scrollIntoView({ block: "nearest" });
+      },
+      line: () => this.go(this.all.find(({ place }) => place === Number(value))),
+      event: () => {
+        this.player.pause();
+        this.select(this.nearest(Number(value)), Number(value));
+      },
+      link: () => hands?.toggleLink(value.split(":").map(Number)),
+      node: () => {
+        if (hands) hands.offer(Number(value), element);
+        else {
+          filter.node.value = filter.node.value === value ? "" : value;
+          this.choose({ story: true, slides: false });
+        }
+      },
+    };
+    actions[element.getAttribute("data-do") ?? ""]?.();
   }
 
   /** @param {KeyboardEvent} event */
   key(event) {
-    const isTyping = event.target instanceof HTMLInputElement && event.target.type === "text";
-    if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-    const isSlider = event.target === this.slider;
+    const { target, key } = event;
+    if (!(target instanceof Element) || target.closest("input[type=text], input[type=search], dialog") || event.ctrlKey || event.metaKey || event.altKey) return;
+    const move = (/** @type {1 | -1} */ by) => () => (this.choices.slides ? this.slides.turn(by) : this.step(by));
     /** @type {Record<string, () => void>} */
     const keys = {
-      ArrowRight: () => this.step(1),
-      ArrowLeft: () => this.step(-1),
+      ArrowRight: move(1),
+      ArrowLeft: move(-1),
       Home: () => this.step(-Infinity),
       End: () => this.step(Infinity),
-      j: () => this.step(1),
-      k: () => this.step(-1),
+      j: move(1),
+      k: move(-1),
       f: () => this.seek(),
-      m: () => this.open(!this.isOpen),
+      m: () => this.filter.messages.click(),
+      p: () => this.player.toggle(),
+      s: () => this.choose({ story: !this.choices.story }),
+      "/": () => this.filter.text.focus(),
+      // A presenter's remote control sends these keys.
+      ...(this.choices.slides && { PageDown: move(1), PageUp: move(-1) }),
+      // A link of the diagram is not a native button.
+      ...(target.matches("g") && { Enter: () => this.act(target), " ": () => this.act(target) }),
     };
-    const action = keys[event.key];
-    if (!action || (isSlider && event.key.length > 1)) return;
+    if (!keys[key] || (target.matches("select, [type=range]") && (key.length > 1 || !target.closest(".controls")))) return;
     event.preventDefault();
-    action();
+    keys[key]();
   }
 
-  /** Updates all panels to show the selected event. */
+  /** Updates the controls and all panels to show the selected moment. */
   show() {
-    const { run, now } = this;
-    const { trace } = run;
-    const rows = this.rows;
-    const place = rows.indexOf(now);
-    // Highlight changes since the last row of an earlier event, because several rows can share one event.
-    let since = place - 1;
-    while (since >= 0 && rows[since].event === now.event) since--;
-    const before = since >= 0 ? rows[since].event : now.event;
+    const { run, now, event, choices, moment } = this;
+    const toggle = (/** @type {string} */ label, /** @type {string} */ action, /** @type {boolean} */ isOn) => h("button", { type: "button", "data-do": action, "data-value": label, "aria-pressed": String(isOn) }, label);
+    const views = VIEWS.filter(({ exists }) => exists(run.trace));
+    const view = views.find(({ name }) => name === choices.view) ?? views[0];
+    const showsStory = choices.story && !choices.slides;
+    const limit = this.isLive ? event : this.limit;
+    document.body.className = [showsStory && "with-story", choices.slides && "with-slides", this.isLive && "live", this.hands && "hands-on", `view-${view.name.toLowerCase()}`].filter(Boolean).join(" ");
+    patch(this.tabs, views.map(({ name }) => toggle(name, "view", name === view.name)));
+    patch(this.toggles, [this.slides.rows.length > 0 && !this.isLive && toggle("Slides", "slides", choices.slides), toggle("Story", "story", showsStory)]);
+    if (this.partitions.value !== choices.partition) this.partitions.value = choices.partition;
+    if (this.groups.value !== choices.group) this.groups.value = choices.group;
+    this.clock.textContent = inSeconds(Math.floor(this.micros / 1000));
+    this.slider.value = String(this.isLive ? (this.micros - run.times[0]) / 1e5 : this.rows.indexOf(now));
+    this.slider.setAttribute("aria-valuetext", this.clock.textContent);
+    if (choices.slides) this.slides.show();
+
+    this.caption.setAttribute("aria-live", this.player.isPlaying ? "off" : "polite");
+    patch(this.caption, captionOf(run, now, event));
+    patch(this.status, [...alerts(moment), ...countdowns(moment)]);
     const causes = ledTo(run, now.place);
-    // Ignore faults that affect no process, such as a scenario holding back messages.
-    const fault = trace.faults.filter(({ event, node, mends }) => !mends && node !== null && event <= now.event).pop();
-    const partitions = trace.partitions.length <= PARTITIONS ? trace.partitions : trace.partitions.slice(this.partition, this.partition + 1);
-    const controller = activeController(run, now.event);
-    const meant = new Set((now.told?.text ?? now.arrow?.words ?? "").split(/[\s,:;()]+/));
-    const parts = [
-      h("p", { class: "moment" }, h("b", {}, `${run.millis(now.event)} ms`), ` controller: ${controller}`),
-      ...partitions.map((partition) => replicas(run, partition, now.event, before, meant)),
-      this.other && beside(run, this.other, now.event, before, this.partition, meant),
-      why(run, now.place, causes, (index) => this.go(rows.find((row) => row.place === index))),
-      groups(run, now.event),
-      charts(run, now.event),
-      metrics(run, now.event, fault ?? null, this.allMetrics, (all) => {
-        this.allMetrics = all;
-        this.show();
-      }),
-    ];
-    this.state.replaceChildren(...parts.filter((part) => part !== null));
-    this.state.dataset["event"] = String(now.event);
-    this.clock.value = inSeconds(run.millis(now.event));
-    this.slider.value = String(place);
-    this.slider.setAttribute("aria-valuetext", `${run.millis(now.event)} ms`);
+    patch(this.panels, [
+      h("div", {}, this.other && beside(moment, this.other)),
+      h("div", { class: "view" }, ...view.render(moment)),
+      h("div", {}, journey(moment, limit), showsStory && why(run, now.place, causes)),
+      h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(moment, choices.allMetrics) : [])),
+    ]);
+    this.diagram.element.hidden = view !== VIEWS[0];
+    if (view === VIEWS[0]) this.diagram.show(moment, event === now.event ? now.arrow : null);
+    this.state.dataset["event"] = String(event);
     for (const overview of this.overviews) {
-      const at = (/** @type {number} */ moment) => (overview.run === run ? moment : overview.run.eventAt(run.times[moment]));
-      overview.show(at(now.event), this.question ? at(this.question.event) : overview.run.last, this.partition);
+      const at = (/** @type {number} */ own) => (overview.run === run ? own : overview.run.eventAt(run.times[own]));
+      overview.show(at(event), limit < run.last ? at(limit) : overview.run.last, choices.partition);
     }
     this.timeline.show(now, new Set(causes));
-    this.said.textContent = now.told ? `${now.told.who ?? ""} ${now.told.text}` : (now.arrow?.words ?? "");
   }
 }
 
-/**
- * @param {Run} run
- * @param {number} event
- */
-function activeController(run, event) {
-  const found = run.trace.controller.filter(([from]) => from <= event).pop()?.[1];
-  return found ? `${run.trace.nodes[found[0]].name}, epoch ${found[1]}` : "none";
-}
-
-function legend() {
-  const shapes = `${SHAPES.leader} leader  ${SHAPES.follower} follower  ${SHAPES.paused} paused  ${SHAPES.down} down`;
-  return h("footer", {}, `${shapes} · a cell is a batch, with its leader epoch; the bar is the high watermark (records to its left are committed); a dotted bar is the last stable offset · keys: ← → Home End, f fault, m messages`);
-}
+/** @type {Page | null} */
+let shownPage = null;
 
 /**
  * Shows a trace, or an error if its format is not supported.
@@ -272,12 +378,23 @@ function open(trace) {
     document.body.append(h("p", {}, `This page reads version ${FORMAT} of the trace format, and was given ${trace.format} ${trace.version}.`));
   } else {
     document.title ||= trace.head.title;
-    new Page(trace);
+    shownPage?.player.pause();
+    shownPage = new Page(trace, shownPage);
   }
 }
+
+addEventListener("keydown", (event) => shownPage?.key(event));
+addEventListener("click", ({ target }) => {
+  const element = target instanceof Element && target.closest("[data-do]");
+  if (element) shownPage?.act(element);
+});
+addEventListener("hashchange", () => shownPage?.follow());
+addEventListener("resize", () => shownPage?.show());
+// Render all rows for printing, because paper cannot load more.
+addEventListener("beforeprint", () => shownPage?.timeline.render(0, shownPage.rows.length));
 
 /** @type {import("./run.js").Trace | null} */
 const given = JSON.parse(document.getElementById("trace")?.textContent ?? "null");
 if (given) open(given);
-// In an iframe, the parent page sends the trace.
-else addEventListener("message", (event) => event.source === parent && open(event.data), { once: true });
+// In an iframe, the parent page sends the trace, and a new one after each click of a hands-on session.
+else addEventListener("message", (event) => event.source === parent && open(event.data));

@@ -7,7 +7,7 @@ import { h, inSeconds } from "./dom.js";
 /** @typedef {import("./run.js").Partition} Partition */
 
 /** The maximum number of partition bars. The partitions with the most changes are chosen. */
-const BARS = 6;
+const BARS = 3;
 
 /**
  * Splits the run into intervals in which a partition's leader and ISR size are constant.
@@ -40,9 +40,8 @@ export class Overview {
    * @param {number} until the end of the time axis, in microseconds
    * @param {string} name the label of the run, if two runs are compared
    * @param {(micros: number) => void} go
-   * @param {(partition: number) => void} choose
    */
-  constructor(run, until, name, go, choose) {
+  constructor(run, until, name, go) {
     this.run = run;
     const { trace } = run;
     const begins = run.times[0];
@@ -70,14 +69,14 @@ export class Overview {
       const { left, width } = track.getBoundingClientRect();
       go(begins + ((event.clientX - left) / width) * whole);
     });
-    this.names = shown.map(({ partition, index }) => h("button", { type: "button", "data-index": index, title: `show the logs of ${partition.name}`, onclick: () => choose(index) }, partition.name));
+    this.names = shown.map(({ partition }) => h("button", { type: "button", "data-do": "partition", "data-value": partition.name, title: `show the logs of ${partition.name}` }, partition.name));
     const hidden = all.length - shown.length;
     this.element = h(
       "div",
       { class: "overview" },
       h("div", { class: "bar-names" }, ...this.names),
       track,
-      h("div", { class: "scale" }, h("span", {}, inSeconds(run.millis(0))), name !== "" && h("span", {}, name), hidden > 0 && h("span", {}, `and ${hidden} more partitions`), h("span", {}, inSeconds(Math.floor(until / 1000)))),
+      h("div", { class: "scale" }, h("span", {}, inSeconds(run.millis(0))), name !== "" && h("span", {}, name), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), h("span", {}, inSeconds(Math.floor(until / 1000)))),
     );
   }
 
@@ -94,19 +93,19 @@ export class Overview {
     const took = inSeconds(this.run.millis(until) - this.run.millis(from));
     const title = `${partition.name}, ${took}: ${who ? `leader ${who.name}` : "no leader"}, ${inSync} of ${assigned} in sync`;
     const kind = who ? `led by-${(who.id ?? 0) % 6}` : "unled";
-    return h("span", { class: `${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title }, who ? who.id : "no leader");
+    return h("span", { class: `span ${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title }, h("span", {}, who ? who.id : "no leader"), who && h("span", {}, "leader: broker-"));
   }
 
   /**
    * @param {number} event the selected event
    * @param {number} limit everything after this event is hidden
-   * @param {number} partition
+   * @param {string} partition
    */
   show(event, limit, partition) {
     this.cursor.style.left = `${this.place(event)}%`;
     const hidden = limit >= this.run.last ? 0 : 100 - this.place(limit);
     this.veil.style.width = `${hidden}%`;
     this.marks.forEach((mark) => (mark.hidden = Number(mark.dataset["event"]) > limit));
-    this.names.forEach((name) => name.setAttribute("aria-pressed", String(name.dataset["index"] === String(partition))));
+    this.names.forEach((name) => name.setAttribute("aria-pressed", String(name.dataset["value"] === partition)));
   }
 }

@@ -23,7 +23,7 @@ const LANES = 12;
  * @returns {Row[]}
  */
 export function rowsOf(run) {
-  const { story, messages, words } = run.trace;
+  const { story } = run.trace;
   /** The nodes that have a story line, by event. @type {Map<number, Set<number>>} */
   const facts = new Map();
   for (const { event, node } of story) {
@@ -33,19 +33,17 @@ export function rowsOf(run) {
   }
   /** @type {Row[]} */
   const arrows = [];
-  let sent = 0;
-  for (const [since, from, to, text, took, marks = 0] of messages) {
-    sent += since;
+  for (const { sent, ended, from, to, words, marks } of run.messages) {
     const add = (/** @type {number} */ event, /** @type {Arrow["how"]} */ how, /** @type {boolean} */ matters) =>
-      arrows.push({ event, key: "", told: null, place: -1, arrow: { from, to, words: words[text], how, sent }, matters });
+      arrows.push({ event, key: "", told: null, place: -1, arrow: { from, to, words, how, sent }, matters });
     const isIdle = (marks & IDLE) > 0;
     if (marks & HELD) add(sent, "held", !isIdle);
-    if (took === null) {
+    if (ended === null) {
       if (!(marks & HELD)) add(sent, "open", false);
     } else if (marks & LOST) {
-      add(sent + took, "lost", !isIdle);
+      add(ended, "lost", !isIdle);
     } else {
-      add(sent + took, marks & HELD ? "late" : "arrives", from !== to && Boolean(facts.get(sent + took)?.has(to)));
+      add(ended, marks & HELD ? "late" : "arrives", from !== to && Boolean(facts.get(ended)?.has(to)));
     }
   }
   arrows.sort((one, other) => one.event - other.event);
@@ -59,6 +57,7 @@ export function rowsOf(run) {
     rows.push({ event: told.event, key: "", told, place, arrow: null, matters: true });
   });
   while (next < arrows.length) rows.push(arrows[next++]);
+  rows.push({ event: run.last, key: "", told: { event: run.last, time: run.ends / 1000, kind: "step", text: "end of the run" }, place: -1, arrow: null, matters: true });
   let before = -1;
   let number = 0;
   for (const row of rows) {
@@ -87,7 +86,7 @@ export function lanesOf(run, rows) {
     count(arrow?.to);
   }
   const { nodes } = run.trace;
-  const brokers = nodes.flatMap(({ kind }, node) => (kind === "broker" ? [node] : []));
+  const brokers = run.ofKind("broker");
   if (brokers.length <= LANES) brokers.forEach((node) => busy.set(node, (busy.get(node) ?? 0) + 1e9));
   const order = ["producer", "operator", "broker", "controller", "zookeeper", "consumer", "process"];
   const most = [...busy.keys()].sort((one, other) => busy.get(other) - busy.get(one)).slice(0, LANES);

@@ -8,14 +8,32 @@
 /** @typedef {{ leader: number | null, epoch: number, isr: number[], assigned: number[] }} Agreed */
 /** @typedef {[from: number, until: number | null, base: number, last: number, epoch: number, name: string]} Cell */
 /** @typedef {"leader" | "follower" | "neither" | "down" | "unknown"} Part */
-/** @typedef {{ node: number, part: Changes<[Part, number]>, high_watermark: Changes<number>, last_stable_offset?: Changes<number | null>, open_transactions?: Changes<[id: number, epoch: number, first: number][]>, start: Changes<number>, log: Cell[] }} Replica */
-/** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[] }} Partition */
-/** @typedef {{ name: string, kind: string, id: number | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
-/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: object }} Told */
+/** @typedef {{ node: number, part: Changes<[Part, number]>, high_watermark: Changes<number>, last_stable_offset?: Changes<number | null>, open_transactions?: Changes<[id: number, epoch: number, first: number][]>, start: Changes<number>, log: Cell[], batches?: (number | null)[], removals?: Record<number, string>, segments?: [from: number, until: number | null, base: number][], unflushed_from?: Changes<number | null> }} Replica */
+/** @typedef {{ sender: number, sent_us?: number, acks?: string, acked?: number, duplicates?: number, producer_id?: number, marker?: string, key?: string, reads: [event: number, node: number, from: number, to: number][] }} Batch */
+/** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[], batches?: Batch[] }} Partition */
+/** @typedef {{ name: string, kind: string, id: number | null, rack?: string | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
+/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { error?: string | null } } }} Told */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
 /** @typedef {{ group: string, partitions: string[] }} Owns */
+/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
+/** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
+/** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
+/** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
+/** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */
+/**
+ * What a view shows.
+ * @typedef {object} Moment
+ * @property {Run} run
+ * @property {number} event the state after this event is shown
+ * @property {number} micros the selected time, at or after the event
+ * @property {number} since changes after this event are highlighted
+ * @property {Set<string>} meant the names that the selected line mentions
+ * @property {Partition | undefined} partition
+ * @property {Group | undefined} group
+ * @property {string | null | undefined} record the followed batch, as PARTITION:INDEX; undefined if none can be followed
+ */
 /**
  * @typedef {object} Trace
  * @property {string} format
@@ -36,12 +54,27 @@
  * @property {Message[]} messages
  * @property {Told[]} story
  * @property {{ of: string, story: number[] }[]} why
+ * @property {number} [ends_us]
+ * @property {{ event: number, property: string, partition: string | null }[]} violations
+ * @property {number[]} samples
+ * @property {string[]} sampled_metrics
+ * @property {Changes<[from: number, to: number][]>} cuts
+ * @property {Changes<{ kind: string, node: number, about: string, ends_us: number, length_us: number }[]>} timers
+ * @property {Group[]} groups
+ * @property {Consumer[]} consumers
+ * @property {Transaction[]} transactions
+ * @property {{ node: number, state: Changes<QuorumState>, offsets: Changes<[end: number, highWatermark: number | null, applied: number]> }[]} quorum
+ * @property {{ node: number, state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null> }[]} load
+ * @property {{ at_us: number | null }} [hands_on] added by the playground: the time from which a hands-on session plays
+ * @property {{ lesson: number, lessons: number, previous: string, next: string, contents: string, playground: string }} [tour] added by the site: a lesson's number and links
  * @property {Trace} [beside] a second run
  * @property {{ verdict: string, in_full: string, is_broken: boolean, clients: string, audit: [string, string, string, string][] } | null} end
  */
 
 /** The newest version of the trace format that this page can read. */
 export const FORMAT = 1;
+/** The lists that the traces of Trial 0.1.0 lack. */
+const NEWER_LISTS = ["violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "transactions", "quorum", "load"];
 /** Bit flags in the `marks` field of a message. */
 export const IDLE = 1;
 export const HELD = 2;
@@ -68,7 +101,8 @@ export function after(changes, event) {
 export class Run {
   /** @param {Trace} trace */
   constructor(trace) {
-    this.trace = trace;
+    /** @type {Trace} */
+    this.trace = { ...Object.fromEntries(NEWER_LISTS.map((name) => [name, []])), ...trace };
     /** The time of each event, in microseconds. */
     this.times = new Float64Array(trace.times.length);
     let now = trace.begins_us;
@@ -79,6 +113,24 @@ export class Run {
     this.last = trace.times.length - 1;
     /** The events of injected faults. They have no cause inside the run. */
     this.faults = new Set(trace.faults.map(({ event }) => event));
+    /** The time at which the run ends, in microseconds. */
+    this.ends = trace.ends_us ?? now;
+    let sent = 0;
+    /** @type {Sent[]} */
+    this.messages = trace.messages.map(([since, from, to, words, took, marks = 0]) => {
+      sent += since;
+      return { sent, ended: took === null ? null : sent + took, from, to, words: trace.words[words], marks };
+    });
+  }
+
+  /** @param {number} node */
+  name(node) {
+    return this.trace.nodes[node].name;
+  }
+
+  /** Returns the nodes of one kind, such as `broker`. @param {string} kind */
+  ofKind(kind) {
+    return this.trace.nodes.flatMap((process, node) => (process.kind === kind ? [node] : []));
   }
 
   /**

@@ -8,7 +8,7 @@ import { h, inSeconds } from "./dom.js";
 /** @typedef {import("./rows.js").Row} Row */
 
 /** The width of a lane, in pixels. */
-const LANE = 26;
+const LANE = 16;
 /** The number of rows that are rendered at once, around the selected row. */
 const ROWS = 200;
 /** A gap of at least this many milliseconds between two rows is marked with an ellipsis. */
@@ -40,7 +40,7 @@ export class Timeline {
     this.end = h("div", { class: "end" });
     this.legend = h("small", { class: "text" });
     const heads = lanes.map((node) => h("span", { title: run.trace.nodes[node].name }, h("span", {}, short(run.trace.nodes[node]))));
-    this.element = h("div", { class: "timeline" }, h("div", { class: "lane-heads" }, h("span", { class: "time" }), h("span", { class: "lanes", style: `width:${lanes.length * LANE}px` }, ...heads), this.legend), this.list, this.end);
+    this.element = h("div", { class: "timeline", tabindex: 0, role: "group", "aria-label": "Events" }, h("div", { class: "lane-heads" }, h("span", { class: "time" }), h("span", { class: "lanes", style: `width:${lanes.length * LANE}px` }, ...heads), this.legend), this.list, this.end);
   }
 
   /**
@@ -93,7 +93,7 @@ export class Timeline {
     const { top, bottom } = element.getBoundingClientRect();
     const frame = this.element.getBoundingClientRect();
     // Scroll the selected row to a third of the height, so that earlier and later rows are both visible.
-    if (top < frame.top + 40 || bottom > frame.bottom - 40) this.element.scrollTop += top - frame.top - frame.height / 3;
+    if (top < frame.top + 80 || bottom > frame.bottom - 40) this.element.scrollTop += top - frame.top - frame.height / 3;
   }
 
   /**
@@ -168,3 +168,22 @@ function short({ name, kind, id }) {
   if (id === null) return name;
   return kind === "broker" ? `${id}` : `contr. ${id}`;
 }
+
+/**
+ * Returns the text of the selected row, for the line above the view. If the selected event is a later one, the text
+ * starts with the time of the row.
+ * @param {Run} run
+ * @param {Row} row
+ * @param {number} event
+ */
+export function captionOf(run, { told, arrow, event: own }, event) {
+  const time = own !== event && h("span", { class: "time" }, `at ${inSeconds(told ? Math.floor(told.time) : run.millis(own))}: `);
+  if (arrow) return [h("span", { class: "event" }, time, h("b", {}, `${run.name(arrow.from)} → ${run.name(arrow.to)} `), shortened(arrow.words), FATES[arrow.how])];
+  if (!told) return [];
+  if (["says", "asks", "answers"].includes(told.kind)) return [told.kind === "asks" && h("b", {}, "Question: "), told.text];
+  const subject = told.who ?? (told.kind === "violated" ? "VIOLATED" : "Step:");
+  return [h("span", { class: "event" }, time, h("b", {}, `${subject} `), shortened(told.text.split("\n").slice(0, 2).join(": ")))];
+}
+
+/** Limits a caption to about two lines, so that the view below it does not move. @param {string} text */
+const shortened = (text) => (text.length > 170 ? `${text.slice(0, 170).replace(/ \S*$/, "")} …` : text);

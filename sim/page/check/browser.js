@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import axe from "axe-core";
 import { chromium } from "playwright-core";
 
 /** The root directory of the repository. */
@@ -18,6 +19,19 @@ export const trial = (...words) => execFileSync(command, words, { cwd: root, enc
 
 export function launch() {
   return chromium.launch({ executablePath: findBrowser(), args: QUIET });
+}
+
+/** Runs axe with a light and a dark colour scheme, and returns its findings. @param {import("playwright-core").Page} page */
+export async function accessibilityViolations(page) {
+  await page.evaluate(axe.source);
+  const found = [];
+  for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+    await page.emulateMedia({ colorScheme });
+    /** @type {import("axe-core").AxeResults} */
+    const { violations } = await page.evaluate("axe.run({ iframes: false, resultTypes: ['violations'] })");
+    found.push(...violations.map(({ id, nodes }) => `${colorScheme}: ${id}: ${nodes[0].html}`));
+  }
+  return found;
 }
 
 function findBrowser() {

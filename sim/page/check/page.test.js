@@ -1,58 +1,19 @@
 // Tests the page of a run in a real browser: at random events, the page must show the state that the trace records.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
-import { launch, root, trial } from "./browser.js";
+import { test } from "node:test";
+import { root } from "./browser.js";
+import { folder, open, view } from "./pages.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {import("../run.js").Trace} Trace */
-
-const folder = mkdtempSync(join(tmpdir(), "trial-page-"));
 
 /** The scenarios to test, from different subjects. */
 const STORIES = ["truncation/high-watermark", "quorum/quick-restart-after-kill", "groups/cooperative", "replication/min-isr", "durability/page-cache"];
 /** The number of events to compare in each scenario. */
 const MOMENTS = 12;
-
-/** @type {import("playwright-core").Browser} */
-let browser;
-
-before(async () => {
-  browser = await launch();
-});
-
-after(async () => {
-  await browser?.close();
-  rmSync(folder, { recursive: true });
-});
-
-/**
- * @param {string} story
- * @param {string} format
- */
-function view(story, format) {
-  const file = join(folder, `${story.replaceAll("/", "-")}.${format}`);
-  trial("view", story, "--format", format, "-o", file);
-  return file;
-}
-
-/**
- * Opens a page. Any request for another resource, and any page error, fails the test.
- * @param {string} file
- * @param {string} moment
- */
-async function open(file, moment = "") {
-  const page = await browser.newPage({ viewport: { width: 1300, height: 900 } });
-  const address = pathToFileURL(file).href;
-  page.on("pageerror", (error) => assert.fail(error));
-  page.on("request", (request) => assert(request.url().startsWith(address), `the page loads ${request.url()}`));
-  await page.goto(address + moment);
-  return page;
-}
 
 /** Returns a seeded pseudo-random number generator. */
 function chance(seed = 1) {
@@ -86,7 +47,7 @@ function told(trace, event) {
 /** @param {Page} page */
 function shown(page) {
   return page.evaluate(() => {
-    const rows = [...document.querySelectorAll(".partition:first-of-type .replica")].map((row) => ({
+    const rows = [...document.querySelectorAll(".view .replica")].map((row) => ({
       name: row.getAttribute("data-node") ?? "",
       part: row.getAttribute("data-part"),
       inSync: row.querySelector(".in") !== null,
@@ -103,6 +64,8 @@ for (const story of STORIES) {
     const page = await open(view(story, "html"));
     const skip = page.getByRole("button", { name: "Skip the questions" });
     if (await skip.isVisible()) await skip.click();
+    await page.getByRole("button", { name: "Cluster", exact: true }).click();
+    if (trace.partitions.length > 1) await page.getByLabel("Partition", { exact: true }).selectOption(trace.partitions[0].name);
     const rows = await page.locator(".rows > li").count();
     assert(rows > 5, `${rows} rows`);
     const next = chance();

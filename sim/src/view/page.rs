@@ -7,12 +7,14 @@ use crate::trace::layout::harmless;
 use serde_json::Value;
 
 const PAGE: &str = include_str!("../../page/page.html");
-const STYLE: &str = include_str!("../../page/style.css");
+const STYLE: &str = concat!(include_str!("../../page/style.css"), include_str!("../../page/views.css"));
 
 /// The JavaScript modules, each after the modules that it imports.
-const MODULES: [&str; 10] = [
+const MODULES: &[&str] = &[
     include_str!("../../page/run.js"),
     include_str!("../../page/dom.js"),
+    include_str!("../../page/records.js"),
+    include_str!("../../page/tracks.js"),
     include_str!("../../page/logs.js"),
     include_str!("../../page/overview.js"),
     include_str!("../../page/rows.js"),
@@ -20,6 +22,23 @@ const MODULES: [&str; 10] = [
     include_str!("../../page/aside.js"),
     include_str!("../../page/beside.js"),
     include_str!("../../page/charts.js"),
+    include_str!("../../page/metrics.js"),
+    include_str!("../../page/countdowns.js"),
+    include_str!("../../page/alerts.js"),
+    include_str!("../../page/nodes.js"),
+    include_str!("../../page/links.js"),
+    include_str!("../../page/cluster.js"),
+    include_str!("../../page/groups.js"),
+    include_str!("../../page/transactions.js"),
+    include_str!("../../page/quorum.js"),
+    include_str!("../../page/storage.js"),
+    include_str!("../../page/load.js"),
+    include_str!("../../page/journey.js"),
+    include_str!("../../page/subjects.js"),
+    include_str!("../../page/player.js"),
+    include_str!("../../page/hands.js"),
+    include_str!("../../page/filter.js"),
+    include_str!("../../page/slides.js"),
     include_str!("../../page/main.js"),
 ];
 

@@ -1,0 +1,141 @@
+// Tests the cluster diagram, the views of single subjects and the player in a real browser.
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { withTrace } from "../site/embed.js";
+import { accessibilityViolations } from "./browser.js";
+import { folder, open, view } from "./pages.js";
+
+/** @typedef {import("playwright-core").Page} Page */
+
+/** @param {Page} page @param {string} name */
+const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+
+/** Opens a story at its first row with the given text. @param {string} story */
+async function openAt(story, text = "end of the run") {
+  const page = await open(view(story, "html"));
+  if (await page.getByText("Skip the questions").isVisible()) await press(page, "Skip the questions");
+  await page.getByRole("searchbox").fill(text);
+  await page.locator(".rows > li").first().click();
+  await page.getByRole("searchbox").fill("");
+  return page;
+}
+
+/** Returns the boxes that overlap or whose content does not fit, at three widths. @param {Page} page */
+async function layoutProblems(page) {
+  const problems = [];
+  for (const [width, height] of [[390, 844], [1920, 1080], [1366, 768]]) {
+    await page.setViewportSize({ width, height });
+    const found = await page.evaluate(async () => {
+      await new Promise(requestAnimationFrame);
+      const tooWide = [...document.querySelectorAll("html, .state, .timeline, .node, .copy, .segment, .stage, .countdown")].filter((box) => box.scrollWidth > box.clientWidth + 1);
+      const boxes = [...document.querySelectorAll(".node, .countdown, .alert, .segment, .stage, .track-row > *")].map((element) => ({ element, box: element.getBoundingClientRect() }));
+      const overlaps = (/** @type {DOMRect} */ one, /** @type {DOMRect} */ other) => one.left + 1 < other.right && other.left + 1 < one.right && one.top + 1 < other.bottom && other.top + 1 < one.bottom;
+      const covered = boxes.filter(({ box }, index) => boxes.slice(index + 1).some((other) => overlaps(box, other.box))).map(({ element }) => element);
+      return [...tooWide, ...covered].map((element) => element.className || element.tagName);
+    });
+    problems.push(...found.map((name) => `${name} at ${width} px`));
+  }
+  return problems;
+}
+
+/** A story, a row of it, the view on which it opens, and what that view says. @type {[string, string, string, RegExp[]][]} */
+const SUBJECTS = [
+  ["tour/06-unclean-election", "broker-1 leads orders-0, epoch", "Cluster", [/does not have the acknowledged m2/, /elected from outside the ISR/, /✕ DOWN/]],
+  ["groups/cooperative-livelock", "end of the run", "Groups", [/orders-2[^]*no commit[^]*offset 0 processed 4 times/, /failed commits: 2/, /generation 4/]],
+  ["transactions/late-produce-hangs", "end of the run", "Transactions", [/no marker is due/, /last stable offset 1/, /consumer-1 \(read_committed\) is at offset 1, and cannot/]],
+  ["quorum/split-vote", "end of the run", "Quorum", [/Leader, epoch 4/, /voted for 103/]],
+  ["log/compaction", "end of the run", "Log", [/bob=bob1\s+on disk/, /bob=bob2\s+page cache only/, /compacted:\s+ann1/]],
+  ["load/slow-disk-blocks-handlers", "NO IDLE", "Load", [/2 blocked, 1 waiting for the disk/]],
+];
+
+for (const [story, row, name, facts] of SUBJECTS) {
+  test(`${story} opens on the view ${name}, which shows its subject, fits and passes axe`, async () => {
+    const page = await openAt(story, row);
+    assert.equal(await page.locator(".tabs [aria-pressed=true]").innerText(), name);
+    const text = (await page.locator(".status, .diagram, .view").allInnerTexts()).join("\n");
+    facts.forEach((fact) => assert.match(text, fact));
+    await press(page, "Metrics");
+    assert.deepEqual(await layoutProblems(page), []);
+    await page.getByRole("searchbox").fill(row);
+    assert.deepEqual(await accessibilityViolations(page), []);
+    await page.close();
+  });
+}
+
+test("an aborted record differs from a committed one, and metrics are current and labelled", async () => {
+  const page = await openAt("transactions/commit-and-abort");
+  assert.match(await page.locator(".cell.aborted").first().innerText(), /oops/);
+  assert.doesNotMatch((await page.locator(".cell.committed").allInnerTexts()).join(), /oops|COMMIT/);
+  assert.equal(await page.locator(".cell.open, .alert").count(), 0);
+  await press(page, "Metrics");
+  await press(page, "All metrics");
+  assert.deepEqual(new Set(await page.locator('[data-metric="OpenTransactions"] td').allInnerTexts()), new Set(["0"]));
+  assert.equal(await page.locator('table:has([data-metric="high-watermark"]) caption').innerText(), "metadata log");
+  await page.close();
+});
+
+test("a click follows a record from its send to its read and its loss", async () => {
+  const page = await openAt("election/unclean", "KILLED");
+  await page.locator(".diagram .cell", { hasText: "m2" }).click();
+  assert.match(await page.locator(".journey").innerText(), /calls send\(\)[^]*appends it at offset 1[^]*high watermark[^]*consumer-1 reads it[^]*broker-0: truncated/);
+  await page.getByRole("button", { name: "broker-0: truncated" }).click();
+  assert.equal(await page.locator(".diagram .cell:not(.gone)", { hasText: "m2" }).count(), 0);
+  await page.close();
+});
+
+test("the story can be searched and filtered by node", async () => {
+  const page = await openAt("tour/04-failover");
+  await page.getByLabel("Filter by node").selectOption("producer-1");
+  assert.deepEqual(new Set(await page.locator(".rows .fact .text > b").allInnerTexts()), new Set(["producer-1 "]));
+  await page.getByRole("searchbox").fill("no such (text");
+  assert.equal(await page.locator(".filter [role=status]").innerText(), "0 found");
+  await page.close();
+});
+
+for (const reducedMotion of /** @type {const} */ (["no-preference", "reduce"])) {
+  test(`playing runs the countdown to the election, with the motion preference ${reducedMotion}`, async () => {
+    const page = await openAt("tour/04-failover", "broker-0 is KILLED");
+    await page.emulateMedia({ reducedMotion });
+    const packets = await page.evaluateHandle(() => {
+      const seen = { any: false };
+      new MutationObserver(() => (seen.any ||= document.querySelector(".packet") !== null)).observe(document.body, { childList: true, subtree: true });
+      return seen;
+    });
+    assert.match(await page.getByRole("timer").innerText(), /^[78]\.\d s[^]*can fence broker-0/);
+    await page.getByLabel("Speed").selectOption("16");
+    await press(page, "Play");
+    await page.getByRole("button", { name: "Play", exact: true }).waitFor();
+    assert.match(await page.locator(".node:has(.copy.leader)").innerText(), /^broker-1/);
+    assert.equal(await page.getByRole("timer").count(), 0);
+    assert.equal((await packets.jsonValue()).any, reducedMotion !== "reduce");
+    await page.close();
+  });
+}
+
+test("a large cluster is grouped by rack, and a rack's name stays text", async () => {
+  const racks = Object.fromEntries(Array.from({ length: 12 }, (_, id) => [`broker-${id}`, { "broker.rack": `<i>${id % 3}` }]));
+  const cluster = { brokers: racks, topics: { orders: { partitions: 60, "replication-factor": 3 } } };
+  const file = join(folder, "large.json");
+  writeFileSync(file, JSON.stringify({ title: "Large", cluster, steps: [{ kill: "broker-3" }, { pause: "broker-4" }, { run_for: "1s" }], verdicts: { 4.4: "holds" } }));
+  const page = await openAt(file);
+  assert.deepEqual(await page.locator(".rack > small").allInnerTexts(), ["rack <i>0", "rack <i>1", "rack <i>2"]);
+  assert.equal(await page.locator(".copy").count(), 3);
+  assert.match(await page.locator(".topic").innerText(), /10 without a running leader/);
+  assert.deepEqual(await layoutProblems(page), []);
+  await page.close();
+});
+
+test("a trace without the fields that were added after 0.1.0 still opens", async () => {
+  const added = new Set(["ends_us", "violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "transactions", "quorum", "load", "charts", "rack", "batches", "removals", "segments", "unflushed_from"]);
+  const trace = JSON.parse(readFileSync(view("tour/09-consumer-groups", "trace"), "utf8"), (key, value) => (added.has(key) ? undefined : value));
+  const empty = readFileSync(view("tour/09-consumer-groups", "html"), "utf8").replace(/(id="trace">).*(<\/script>)/, "$1null$2");
+  writeFileSync(join(folder, "old.html"), withTrace(empty, trace));
+  const page = await open(join(folder, "old.html"));
+  await page.keyboard.press("End");
+  assert.match(await page.locator(".diagram").innerText(), /leader[^]*assigned: orders-/);
+  assert.doesNotMatch(await page.locator(".diagram").innerText(), /has read: nothing/);
+  await page.close();
+});

@@ -1,0 +1,49 @@
+// Countdowns of the timers that the cluster is waiting for.
+
+import { after } from "./run.js";
+import { h } from "./dom.js";
+
+/** The number of countdowns that are shown. */
+const COUNTDOWNS = 3;
+
+/**
+ * For each kind of timer: its setting, and what happens when it expires.
+ * @type {Record<string, [string, (node: string, about: string) => string]>}
+ */
+const TIMERS = {
+  "broker-session": ["broker.session.timeout.ms", (node, about) => `${node} can fence ${about}`],
+  "zookeeper-session": ["zookeeper.session.timeout.ms", (_, about) => `the session of ${about} expires`],
+  "quorum-fetch": ["controller.quorum.fetch.timeout.ms", (node, about) => `${node} stops following ${about}`],
+  "replica-lag": ["replica.lag.time.max.ms", (node, about) => `${node} can remove ${about} from the ISR`],
+  poll: ["max.poll.interval.ms", (node) => `the poll timeout of ${node} expires`],
+  "member-session": ["session.timeout.ms", (_, about) => `${about} is removed from its group`],
+  rebalance: ["the group's longest max.poll.interval.ms", (_, about) => `group ${about} stops waiting for members to rejoin`],
+  "initial-rebalance": ["group.initial.rebalance.delay.ms", (_, about) => `group ${about} checks for further members`],
+  transaction: ["transaction.timeout.ms", (node, about) => `${node} can abort the transaction of ${about}`],
+};
+
+/** Why a timer takes longer than its setting. @type {Record<string, string>} */
+const TIMER_NOTES = {
+  "broker-session": "; checked periodically, and needs a majority of the voters",
+  "zookeeper-session": "; rounded up to ZooKeeper's next tick",
+  "replica-lag": "; checked twice in that time",
+  transaction: "; checked periodically",
+};
+
+/** @param {import("./run.js").Moment} moment */
+export function countdowns({ run, event, micros }) {
+  const timers = after(run.trace.timers, event) ?? [];
+  // Several nodes can wait for the same thing. The timer that ends first stands for the others.
+  const distinct = timers.filter((timer, index) => timer.kind in TIMERS && timers.findIndex(({ kind, about }) => kind === timer.kind && about === timer.about) === index);
+  const drawn = distinct.slice(0, COUNTDOWNS).map(({ kind, node, about, ends_us: ends, length_us: length }) => {
+    const [setting, outcome] = TIMERS[kind];
+    const [left, text] = [Math.max(0, ends - micros), outcome(run.name(node), about)];
+    return h(
+      "div",
+      { class: "countdown", role: "timer", "data-timer": kind, style: `--left:${Math.min(100, (left / length) * 100).toFixed(1)}%` },
+      h("b", {}, `${(Math.ceil(left / 1e5) / 10).toFixed(1)} s`),
+      h("span", {}, left > 0 ? `until ${text}` : `overdue by ${((micros - ends) / 1e6).toFixed(1)} s: ${text}`, h("small", {}, `${setting} = ${length / 1e6} s`, (left === 0 || left > length) && TIMER_NOTES[kind])),
+    );
+  });
+  return [...drawn, distinct.length > COUNTDOWNS && h("small", {}, `and ${distinct.length - COUNTDOWNS} more timers`)];
+}

@@ -1,0 +1,137 @@
+// The boxes of the cluster diagram: controllers, brokers in their racks with their replicas, and clients.
+//
+// A large cluster is grouped: a broker shows counts and only its replica of the selected partition, and most clients
+// become one box.
+
+import { after } from "./run.js";
+import { few, grouped, h, inSeconds } from "./dom.js";
+import { copiesOf, stored } from "./records.js";
+import { isrLabel, lackNote, logLine, PARTS, SHAPES } from "./logs.js";
+import { wasElectedOutsideIsr } from "./alerts.js";
+
+/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").Partition} Partition */
+/** @typedef {import("./run.js").Replica} Replica */
+
+/** Up to these numbers, brokers are drawn in full, every replica shows its log, and every client has a box. */
+const IN_FULL = { brokers: 6, partitions: 3, clients: 6 };
+/** The number of batches that a replica in the diagram shows. */
+const REPLICA_CELLS = 4;
+
+/** Returns whether brokers are drawn as small tiles. @param {import("./run.js").Run} run */
+export const isGrouped = (run) => run.ofKind("broker").length > IN_FULL.brokers;
+
+/**
+ * @param {Moment} moment
+ * @param {number} node
+ * @param {import("./dom.js").Child[]} content
+ */
+function nodeBox({ run, event }, node, ...content) {
+  const { name, kind } = run.trace.nodes[node];
+  const life = run.life(node, event);
+  const isActive = after(run.trace.controller, event)?.[0] === node;
+  const cuts = new Set((after(run.trace.cuts, event) ?? []).filter((ends) => ends.includes(node)).flat()).size - 1;
+  return h(
+    "div",
+    { class: `node ${kind} is-${life}`, "data-box": node, "data-do": "node", "data-value": node },
+    h(
+      "div",
+      { class: "node-head" },
+      h("button", { type: "button" }, name),
+      life !== "up" && h("b", { class: `badge ${life}` }, `${SHAPES[life]} ${life.toUpperCase()}`),
+      isActive && h("b", { class: "badge active" }, kind === "broker" ? "★ controller" : "★ active"),
+      cuts > 0 && isGrouped(run) && h("b", { class: "badge down" }, `${cuts} ${cuts === 1 ? "link" : "links"} cut`),
+    ),
+    ...content,
+  );
+}
+
+/**
+ * @param {Moment} moment
+ * @param {Partition} partition
+ * @param {Replica} replica
+ */
+function replicaBox(moment, partition, replica) {
+  const { run, event } = moment;
+  const { part, epoch } = run.part(replica, event);
+  const isElected = after(partition.agreed, event)?.leader === replica.node;
+  if (isGrouped(run)) return h("div", { class: `copy ${part}` }, `${SHAPES[part]} ${PARTS[part]}`);
+  return h(
+    "div",
+    { class: `copy ${part}` },
+    h("div", { class: "copy-head" }, h("b", {}, partition.name), h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && `, epoch ${epoch}`), isrLabel(moment, partition, replica)),
+    h("div", { class: "log" }, ...logLine(moment, partition, replica, REPLICA_CELLS)),
+    part === "leader" && !isElected && h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
+    isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "elected from outside the ISR"),
+    lackNote(moment, partition, replica),
+  );
+}
+
+/**
+ * @param {Moment} moment
+ * @param {number} node
+ * @param {{ partition: Partition, replica: Replica }[]} hosted
+ */
+function brokerBox(moment, node, hosted) {
+  const { run, event } = moment;
+  const showsAll = run.trace.partitions.length <= IN_FULL.partitions && !isGrouped(run);
+  const shown = hosted.filter(({ partition }) => showsAll || partition === moment.partition);
+  const count = (/** @type {string} */ part) => hosted.filter(({ replica }) => run.part(replica, event).part === part).length;
+  const outside = hosted.filter(({ partition }) => !after(partition.agreed, event)?.isr.includes(node)).length;
+  const roles = isGrouped(run) ? `${SHAPES.leader}${count("leader")} ${SHAPES.follower}${count("follower")}` : `leads ${count("leader")}, follows ${count("follower")}`;
+  const counts = h("small", {}, run.life(node, event) === "up" ? roles : `${hosted.length} replicas`, outside > 0 && h("span", { class: "lacks" }, `${outside} not in the ISR`));
+  return nodeBox(moment, node, ...shown.map(({ partition, replica }) => replicaBox(moment, partition, replica)), showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts);
+}
+
+/**
+ * Describes what a client has been acknowledged, or has read.
+ * @param {Moment} moment
+ * @param {number} node
+ */
+export function clientSummary({ run, event }, node) {
+  const isProducer = run.trace.nodes[node].kind === "producer";
+  /** The event and the name of each batch. @type {Map<unknown, [number, string]>} */
+  const batches = new Map();
+  for (const partition of run.trace.partitions) {
+    for (const { batch, name, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
+      const at = isProducer ? batch?.sender === node && batch.acked : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
+      if (typeof at === "number" && at <= event && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name]);
+    }
+  }
+  const names = [...batches.values()].sort(([one], [other]) => one - other).map(([, name]) => name);
+  const list = names.length > 4 || names.some((name) => name.startsWith("#")) ? `${names.length} ${names.length === 1 ? "batch" : "batches"}` : names.join(", ");
+  return `${isProducer ? "acknowledged" : "has read"}: ${list || "nothing"}`;
+}
+
+/** @param {Moment} moment */
+function clientBoxes(moment) {
+  const { run, event } = moment;
+  const clients = ["producer", "consumer"].flatMap((kind) => run.ofKind(kind)).filter((node) => run.trace.nodes[node].life.some(([at, life]) => at <= event && life !== "down"));
+  // In a large cluster, show the clients that have stopped, and then the first of each kind.
+  const rank = (/** @type {number} */ node) => (run.life(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1);
+  const rest = [...clients].sort((one, other) => rank(one) - rank(other)).slice(IN_FULL.clients);
+  const boxes = clients.filter((node) => !rest.includes(node)).map((node) => {
+    const owns = after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event);
+    const result = run.trace.story.filter((told) => told.node === node && told.event <= event && ["Acked", "Retries", "Failed"].includes(told.fact?.kind ?? "")).pop();
+    const error = result?.fact?.values?.error;
+    return nodeBox(moment, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), owns && h("small", {}, `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`), run.trace.partitions[0]?.batches && h("small", {}, clientSummary(moment, node)));
+  });
+  return [...boxes, rest.length > 0 && h("div", { class: "node" }, `${rest.length} more clients`)];
+}
+
+/** Renders the rows of the diagram. @param {Moment} moment */
+export function nodeRows(moment) {
+  const { run, event } = moment;
+  const { nodes, partitions, quorum } = run.trace;
+  const exists = (/** @type {Partition} */ partition, /** @type {Replica} */ replica) => after(partition.agreed, event)?.assigned.includes(replica.node) || stored(partition, replica, event).length > 0;
+  const hosted = grouped(partitions.flatMap((partition) => partition.replicas.filter((replica) => exists(partition, replica)).map((replica) => ({ partition, replica }))), ({ replica }) => replica.node);
+  const racks = [...grouped(run.ofKind("broker"), (node) => nodes[node].rack)].map(([rack, brokers]) =>
+    h("div", { class: rack ? "rack named" : "rack", style: `--brokers:${brokers.length}` }, rack && h("small", {}, `rack ${rack}`), ...brokers.map((node) => brokerBox(moment, node, hosted.get(node) ?? []))),
+  );
+  const controllers = run.ofKind(quorum.length > 0 || run.ofKind("controller").length > 0 ? "controller" : "zookeeper");
+  return [
+    h("div", { class: "tier controllers" }, ...controllers.map((node) => nodeBox(moment, node))),
+    h("div", { class: isGrouped(run) ? "tier brokers grouped" : "tier brokers" }, ...racks),
+    h("div", { class: "tier clients" }, ...clientBoxes(moment)),
+  ];
+}

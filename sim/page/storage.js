@@ -1,0 +1,65 @@
+// The view of a partition's logs on disk: segments, records that are only in the page cache, and removed records.
+
+import { after } from "./run.js";
+import { grouped, h } from "./dom.js";
+import { copiesOf, isRemoved, outcomes, readersOf, REMOVALS, stored } from "./records.js";
+import { batchCell, isrLabel, labelledFlag, lackNote, PARTS, SHAPES, withFlags } from "./logs.js";
+
+/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./records.js").Copy} Copy */
+
+/** Of a longer list of segments or batches, only this many at each end are shown. */
+const AT_EACH_END = 3;
+
+/** @param {number} index @param {number} length */
+const isAtAnEnd = (index, length) => length <= 2 * AT_EACH_END + 1 || index < AT_EACH_END || index >= length - AT_EACH_END;
+
+/**
+ * @param {Moment} moment
+ * @param {import("./run.js").Partition} partition
+ * @param {import("./run.js").Replica} replica
+ */
+function segmentsOf(moment, partition, replica) {
+  const { run, event } = moment;
+  const { part } = run.part(replica, event);
+  if (part === "unknown") return [h("p", {}, "What the disk has kept is unknown until the broker restarts.")];
+  const copies = stored(partition, replica, event);
+  const states = outcomes(replica, copies, event);
+  const [start, unflushed] = [after(replica.start, event) ?? 0, after(replica.unflushed_from ?? [], event) ?? Infinity];
+  const bases = (replica.segments ?? []).filter(([from, until]) => from <= event && event < (until ?? Infinity)).map(([, , base]) => base).sort((one, other) => one - other);
+  const flags = [...(start > 0 ? [labelledFlag("stable-offset", start, "log start offset")] : []), ...(part === "down" ? [] : [labelledFlag("high-watermark", after(replica.high_watermark, event) ?? 0, "high watermark")])];
+  const removed = copiesOf(partition, replica).filter((copy) => isRemoved(copy, event));
+  const rewritten = new Set(removed.filter(({ removal }) => removal === "compaction").map(({ id }) => id));
+  const cell = (/** @type {Copy} */ copy) => {
+    const place = copy.last < start ? "deleted, still stored" : copy.last >= unflushed ? "page cache only" : "on disk";
+    return batchCell(moment, partition, copy, [states.get(copy), copy.last >= unflushed && "unflushed"], rewritten.has(copy.id) ? `rewritten, ${place}` : place);
+  };
+  const segments = bases.map((base, index) => {
+    if (!isAtAnEnd(index, bases.length)) return index === AT_EACH_END && h("span", { class: "from" }, `${bases.length - 2 * AT_EACH_END} more segments`);
+    const contains = (/** @type {number} */ offset) => base <= offset && offset < (bases[index + 1] ?? Infinity);
+    const own = copies.filter(({ last }) => contains(last));
+    const line = withFlags(own, flags.filter(({ offset }) => contains(offset)), (copy, place) => isAtAnEnd(place, own.length) && cell(copy));
+    return h("div", { class: "segment" }, h("small", {}, `segment ${base}${index === bases.length - 1 ? " (active)" : ""}${own.length === 0 ? ", empty" : ""}`), h("div", { class: "strip" }, ...line));
+  });
+  // A batch that was rewritten or fetched again is listed only once, and only if it is gone now.
+  const present = new Set(copies.map(({ id }) => id));
+  const gone = new Map(removed.filter(({ id }) => !present.has(id)).map((copy) => [copy.id, copy]));
+  const causes = [...grouped([...gone.values()], ({ removal }) => REMOVALS[removal ?? ""] ?? "removed")].map(([cause, own]) =>
+    h("p", { class: "removed" }, `${cause}: `, ...withFlags(own, [], (copy, index) => isAtAnEnd(index, own.length) && batchCell(moment, partition, copy, ["gone"]))),
+  );
+  return [h("div", { class: "segments" }, ...segments), ...causes, lackNote(moment, partition, replica)];
+}
+
+/** @param {Moment} moment */
+export function storageView(moment) {
+  const { run, event, partition } = moment;
+  const agreed = partition && after(partition.agreed, event);
+  if (!agreed) return [h("p", {}, "The partition does not exist at this time.")];
+  const logs = partition.replicas.filter(({ node }) => agreed.assigned.includes(node)).map((replica) => {
+    const { part } = run.part(replica, event);
+    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(moment, partition, replica));
+    return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(moment, partition, replica));
+  });
+  const readers = readersOf(run, partition, event).map(({ node, position }) => h("p", {}, h("b", {}, run.name(node)), ` is at offset ${position}.`));
+  return [...logs, h("section", {}, ...readers), h("p", { class: "key" }, "A batch that is only in the page cache survives a kill of the broker, but may be lost in a power failure.")];
+}

@@ -1,0 +1,61 @@
+// The views of a run, and the choice of the view, the partition and the group on which the page opens.
+
+import { grouped } from "./dom.js";
+import { copiesOf, isCleanup } from "./records.js";
+import { clusterView } from "./cluster.js";
+import { groupView } from "./groups.js";
+import { transactionView } from "./transactions.js";
+import { quorumView } from "./quorum.js";
+import { storageView } from "./storage.js";
+import { loadView } from "./load.js";
+
+/** @typedef {import("./run.js").Trace} Trace */
+/**
+ * @typedef {object} View
+ * @property {string} name
+ * @property {(moment: import("./run.js").Moment) => import("./dom.js").Child[]} render
+ * @property {(trace: Trace) => boolean} exists whether the run has anything to show in the view
+ * @property {string[]} properties the properties whose violation the view explains
+ */
+
+/** @type {View[]} */
+export const VIEWS = [
+  { name: "Cluster", render: clusterView, exists: () => true, properties: [] },
+  { name: "Groups", render: groupView, exists: ({ groups }) => groups.length > 0, properties: ["bounded-poll-rate", "committed-offset-owner", "coordinator-loads", "group-converges", "one-member-per-instance", "single-owner"] },
+  { name: "Transactions", render: transactionView, exists: ({ transactions }) => transactions.length > 0, properties: ["committed-read", "exactly-one-result", "fenced-producer", "stable-offset-arrives", "stable-offset-monotone", "whole-transaction"] },
+  { name: "Quorum", render: quorumView, exists: ({ quorum }) => quorum.length > 0, properties: ["one-quorum-leader", "committed-metadata", "quorum-high-watermark"] },
+  { name: "Log", render: storageView, exists: ({ partitions }) => partitions.some(({ batches }) => batches), properties: ["retention-allows", "compaction-keeps-latest", "compacted-replicas-agree", "restart-keeps"] },
+  { name: "Load", render: loadView, exists: () => true, properties: [] },
+];
+
+/** Returns the name of the view for the most specific thing that happens in a run. @param {Trace} trace */
+function subjectOf({ load, metrics, partitions, transactions, groups, quorum, violations, faults, nodes }) {
+  const replicas = partitions.flatMap((partition) => partition.replicas.map((replica) => ({ replica, copies: copiesOf(partition, replica) })));
+  const isThrottled = Object.values(metrics).some((own) => ["produce", "fetch"].some((api) => own[`${api}-throttle-time-max`]?.some(([, time]) => time)));
+  if (replicas.some(({ copies }) => copies.some((copy) => isCleanup(copy) || copy.removal === "restart"))) return "Log";
+  if (violations.some(({ property }) => ["acked-durable", "candidate-completeness", "leader-completeness", "log-matching"].includes(property))) return "Cluster";
+  if (load.length > 0 || isThrottled) return "Load";
+  if (transactions.length > 0) return "Transactions";
+  // A group that only reads while brokers fail is not the subject.
+  const hasBrokerFault = faults.some(({ node }) => node !== null && nodes[node].id !== null);
+  if (groups.some(({ state }) => !hasBrokerFault || state.some(([, group]) => !group || group.generation > 1))) return "Groups";
+  if (quorum.some(({ state }) => state.some(([, own]) => own.is_voter) && new Set(state.map(([, { role, is_voter: votes }]) => `${role} ${votes}`)).size > 1)) return "Quorum";
+  return replicas.some(({ replica }) => (replica.segments?.length ?? 0) > 2) ? "Log" : "Cluster";
+}
+
+/**
+ * Returns what a run is about: the subject of its first violation, or else what happens most in it.
+ * @param {Trace} trace
+ */
+export function focusOf(trace) {
+  const { violations, story, partitions, groups } = trace;
+  const explaining = VIEWS.find((view) => view.exists(trace) && view.properties.includes(violations[0]?.property));
+  const violated = violations.find(({ partition }) => partitions.some(({ name }) => name === partition))?.partition;
+  const lines = grouped(story, ({ fact }) => fact?.partition);
+  const weight = (/** @type {Trace["partitions"][0]} */ { name, agreed, batches }) => (lines.get(name)?.length ?? 0) + 5 * agreed.length + (batches?.length ? 10 : 0);
+  return {
+    view: explaining?.name ?? subjectOf(trace),
+    partition: violated ?? [...partitions].sort((one, other) => weight(other) - weight(one))[0]?.name ?? "",
+    group: [...groups].sort((one, other) => other.state.length - one.state.length)[0]?.name ?? "",
+  };
+}
