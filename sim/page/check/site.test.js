@@ -8,7 +8,7 @@ import { extname, join, normalize } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { Trial } from "../site/trial.js";
-import { launch, root, trial } from "./browser.js";
+import { accessibilityViolations, launch, root, trial } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -204,5 +204,55 @@ test("a cell of the matrix opens its scenario in that release", async () => {
   await page.getByTitle(/^truncation\/high-watermark in 0\.10\.2/).click();
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
   assert.match(await page.getByLabel("Kafka").inputValue(), /^0\.10\.2/);
+  await page.close();
+});
+
+test("clicks kill a leader and cut a link, and the saved scenario has the same hash on the command line", async () => {
+  const page = await play("");
+  const view = page.frameLocator("iframe");
+  await page.getByRole("button", { name: "Hands on" }).click();
+  await view.locator(".diagram .cell").first().waitFor({ timeout: 60_000 });
+  const leader = view.locator(".node:has(.copy.leader) .node-head button").first();
+  const name = await leader.innerText();
+  await leader.click();
+  await view.getByRole("button", { name: `Kill ${name}` }).click();
+  await view.locator(".is-down", { hasText: name }).waitFor({ timeout: 60_000 });
+  await view.getByRole("button", { name: "Pause", exact: true }).click();
+  await view.getByRole("button", { name: /^Cut the link between broker-\d and broker/ }).press("Enter");
+  await view.locator(".link-labels .cut").waitFor({ timeout: 60_000 });
+  await view.getByRole("button", { name: "Pause", exact: true }).click();
+  const hash = await page.locator(".hash").innerText();
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save", exact: true }).click()]);
+  const file = await download.path();
+  assert.match(readFileSync(file, "utf8"), new RegExp(`"kill": "${name}"[^]*"cut"`));
+  assert.equal(hashOf(file), hash);
+  assert.deepEqual(await accessibilityViolations(page), []);
+
+  await view.getByRole("button", { name: "First event" }).click();
+  assert.equal(await view.locator(".is-down").count(), 0);
+  await page.getByLabel("Kafka").selectOption("2.8.2");
+  await page.getByRole("button", { name: "Link" }).click();
+  await page.waitForURL(/#name=/);
+  const other = await play(new URL(page.url()).hash);
+  assert.equal(await run(other), hashOf(file, "--era", "2.8.2"));
+  await Promise.all([other.close(), page.close()]);
+});
+
+test("the tour leads through ten lessons in Kafka 4, one text at a time, to the playground", async () => {
+  const page = await open("tour.html");
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.locator("main table a").first().click();
+  for (let lesson = 1; lesson <= 10; lesson++) {
+    await page.getByText(`Lesson ${lesson} of 10, screen 1 of`).waitFor();
+    assert.match(await page.locator(".facts").innerText(), /^Kafka 4\./);
+    if (lesson === 1) assert.deepEqual(await accessibilityViolations(page), []);
+    const file = new URL(page.url()).pathname.replace(/.*(tour\/.*)\.html/, "scenarios/$1.json");
+    for (const { say, ask, answer } of JSON.parse(readFileSync(join(root, file), "utf8")).steps) {
+      if (!(say ?? ask ?? answer)) continue;
+      assert.equal(await page.locator(".caption").innerText(), ask ? `Question: ${ask}` : (say ?? answer));
+      await page.keyboard.press("ArrowRight");
+    }
+  }
+  await page.getByRole("button", { name: "Hands on" }).waitFor();
   await page.close();
 });

@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { pages } from "./pages.js";
+import { lessonPages } from "./tour.js";
 import { Trial } from "./trial.js";
 
 const own = fileURLToPath(new URL(".", import.meta.url));
@@ -76,5 +77,6 @@ copyFileSync(join(own, "play.html"), join(site, "play/index.html"));
 copyFileSync(join(own, "play.css"), join(site, "play/play.css"));
 copyFileSync(join(own, "site.css"), join(site, "site.css"));
 
-for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }))) write(name, content);
+const lessons = lessonPages(about.stories.map((/** @type {{ story: string }} */ { story }) => story), ask);
+for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }), lessons)) write(name, content);
 console.log(`written to ${relative(process.cwd(), site) || site}: serve it with any web server, as in \`python3 -m http.server -d ${relative(process.cwd(), site)}\``);

@@ -49,7 +49,7 @@ export function editor(parent, { schema, settings }, check, onChange) {
   return {
     text: () => view.state.doc.toString(),
     /** Replaces the text, as a change that can be undone. @param {string} text */
-    fill: (text) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: 0 }, scrollIntoView: true }),
+    fill: (text, showsEnd = false) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: showsEnd ? text.length : 0 }, scrollIntoView: true }),
     /** @param {number} at */
     goTo: (at) => {
       view.dispatch({ selection: { anchor: Math.min(at, view.state.doc.length) }, scrollIntoView: true });

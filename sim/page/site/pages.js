@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join, posix, sep } from "node:path";
 import { Marked, Renderer } from "marked";
+import { isLesson } from "./tour.js";
 
 /** @typedef {{ story: string, title: string, lesson: string, read: string[] }} Story */
 /** @typedef {{ releases: string[], letters: [string, string][], stories: { story: string, cells: [number, string, string][] }[] }} Matrix */
@@ -15,7 +16,7 @@ function placeOf(path) {
   const page = /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path);
   if (page) return `${page[1].toLowerCase()}.html`;
   const story = /^scenarios\/(.+)\.json$/.exec(path);
-  if (story) return `stories/${story[1]}.html`;
+  if (story) return isLesson(story[1]) ? `${story[1]}.html` : `stories/${story[1]}.html`;
   return /^docs\/.+\.png$/.test(path) ? path.slice("docs/".length) : path === "scenarios" ? "course.html" : null;
 }
 
@@ -30,7 +31,7 @@ const rootFrom = (place) => "../".repeat(place.split("/").length - 1);
  */
 function page(place, title, body) {
   const top = rootFrom(place);
-  const links = [["index.html", "Trial"], ["play/", "Playground"], ["course.html", "Course"], ["matrix.html", "What breaks where"], ["commands.html", "Commands"]];
+  const links = [["index.html", "Trial"], ["tour.html", "Tour"], ["play/", "Playground"], ["course.html", "Course"], ["matrix.html", "What breaks where"], ["commands.html", "Commands"]];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -148,11 +149,12 @@ ${rows.join("\n")}
  * @param {string} root
  * @param {Story[]} stories
  * @param {Matrix} matrix
+ * @param {[string, string][]} lessons the pages of the tour
  * @returns {Map<string, string | Uint8Array>}
  */
-export function pages(root, stories, matrix) {
+export function pages(root, stories, matrix, lessons) {
   /** @type {Map<string, string | Uint8Array>} */
-  const all = new Map();
+  const all = new Map(lessons);
   const docs = readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true }).map((name) => name.replaceAll(sep, "/")).sort();
   /** Functions that add site-only content to a page. @type {Record<string, (body: string) => string>} */
   const more = {

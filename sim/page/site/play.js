@@ -16,6 +16,8 @@ const TIME = 60_000;
 const SEEDS = 200;
 /** The default file name of a scenario that the user wrote. */
 const OWN = "scenario.json";
+/** The built-in scenario from which a hands-on session starts. */
+const HANDS_ON = "tour/hands-on";
 
 class Playground {
   /**
@@ -56,6 +58,7 @@ class Playground {
       "span",
       { class: "works" },
       button("Run", "Ctrl-Enter", () => this.run(), { class: "first" }),
+      button("Hands on", "Start a running cluster, and inject faults by clicking its nodes and links", () => this.startHandsOn()),
       button("Every release", "Run the scenario in each release for which the file has a verdict", () => this.releases()),
       button(`${SEEDS} seeds`, "Run the scenario with different seeds, which vary the network delays", () => this.seeds()),
       button(`${SEEDS} random failures`, "Run random plans on this cluster, ignoring the scenario's steps", () => this.explore()),
@@ -66,8 +69,8 @@ class Playground {
     this.results = new Results();
     document.body.append(
       h(
-        "div",
-        { class: "choices" },
+        "section",
+        { class: "choices", "aria-label": "Options" },
         h("label", { for: "story" }, "Scenario"),
         this.story,
         h("span", {}, h("label", { for: "era" }, "Kafka"), this.era),
@@ -80,11 +83,11 @@ class Playground {
         h("span", {}, h("label", { for: "profile", title: "The kinds of random failures to inject" }, "Profile"), this.profile),
       ),
       h(
-        "div",
-        { class: "actions" },
+        "section",
+        { class: "actions", "aria-label": "Actions" },
         this.works,
         this.stop,
-        h("span", { class: "keep" }, button("Link", "Copy a link that contains this scenario", () => this.link()), button("Save", "Save the scenario to a file", () => save(this.name.split("/").pop() ?? OWN, this.editor.text())), button("Open", "Open a scenario file", () => this.file.click()), this.file),
+        h("span", { class: "keep" }, button("Link", "Copy a link that contains this scenario", () => this.link()), button("Save", "Save the scenario to a file", () => this.save()), button("Open", "Open a scenario file", () => this.file.click()), this.file),
       ),
       h("main", {}, place, this.results.element),
     );
@@ -95,6 +98,7 @@ class Playground {
       this.run();
     }, { capture: true });
     addEventListener("hashchange", () => this.follow());
+    addEventListener("message", ({ source, data }) => source === this.results.frame?.contentWindow && this.intervene(data));
   }
 
   /** Loads the scenario from the URL, or the first built-in scenario. Nothing runs until the user starts it. */
@@ -219,8 +223,27 @@ class Playground {
     this.results.say("Running…");
     const { subject } = this;
     const found = await this.ask({ do: "run", subject });
-    if (found) await this.results.run(found.answer);
+    if (found) await this.results.run(found.answer, this.isStory && this.name === HANDS_ON ? 0 : null);
     if (found && /compression\.type["\s]*[:=]["\s]*zstd/.test([subject.text, ...subject.set, subject.beside].join("\n"))) this.results.add("Batches compressed with zstd are larger in the browser, so this run has a different hash on the command line.");
+  }
+
+  async startHandsOn() {
+    const era = this.era.value;
+    await this.open(HANDS_ON);
+    this.again({ era });
+  }
+
+  /**
+   * Adds the step of a click in the run to the scenario, and plays the new run from that time.
+   * @param {{ at_us: number, step: object | null }} click
+   */
+  async intervene({ at_us, step }) {
+    if (this.works.hidden) return;
+    const changed = await this.ask({ do: "intervene", subject: this.subject, at_us, step });
+    if (!changed) return;
+    this.editor.fill(changed.answer, true);
+    const found = await this.ask({ do: "run", subject: this.subject });
+    if (found) await this.results.run(found.answer, at_us);
   }
 
   async releases() {
@@ -275,12 +298,19 @@ class Playground {
     const hash = await written({ ...this.subject, profile }, this.isStory);
     const address = new URL(hash, location.href).href;
     if (address.length > LONGEST) {
-      this.results.say(`The scenario is too long for a link (${address.length} characters). Save it, and send the file.`, true);
+      this.results.note(`The scenario is too long for a link (${address.length} characters). Save it, and send the file.`);
       return;
     }
     history.replaceState(null, "", hash);
     const isCopied = await navigator.clipboard?.writeText(address).then(() => true, () => false);
-    this.results.say(isCopied ? "Link copied. The scenario is in the part after #, which is not sent to any server." : "The URL of this page now contains the scenario.");
+    this.results.note(isCopied ? "Link copied. The scenario is in the part after #, which is not sent to any server." : "The URL of this page now contains the scenario.");
+  }
+
+  save() {
+    const { name, text, era, seed, rules, set } = this.subject;
+    save(name.split("/").pop() ?? OWN, text);
+    const options = [era && `--era ${era}`, seed && `--seed ${seed}`, ...rules.map((rule) => `--rule ${rule}`), ...set.map((setting) => `--set ${setting}`)].filter(Boolean);
+    if (options.length > 0) this.results.note(`The file has the editor's text. For the same run, give trial run these options: ${options.join(" ")}`);
   }
 
   async load() {

@@ -1,6 +1,7 @@
 // The results panel of the playground, for a single run or a table of runs.
 
 import { h } from "../dom.js";
+import { withTrace } from "./embed.js";
 
 /** @typedef {import("./trial.js").Problem} Problem */
 
@@ -21,6 +22,12 @@ export class Results {
     this.rest.replaceChildren();
   }
 
+  /** Shows a note below the status text in place of the previous one, and keeps the results. @param {string} text */
+  note(text) {
+    this.said.querySelector(".note")?.remove();
+    this.said.append(h("div", { class: "note" }, text));
+  }
+
   /** Appends a line to the status text. @param {string} text */
   add(text) {
     this.said.append(`${this.said.textContent ? "\n" : ""}${text}`);
@@ -36,27 +43,38 @@ export class Results {
     this.rest.append(h("ul", { class: "problems" }, ...problems.map((problem) => h("li", {}, place(problem), " ", problem.what, ...problem.help.map((help) => h("p", {}, help))))));
   }
 
+  /** The frame that shows the current run. */
+  get frame() {
+    return this.rest.querySelector("iframe");
+  }
+
   /**
    * Shows a run, and the second run if there is one, on the page that `trial view` writes.
    * @param {{ came: any, story: string, trace: any, beside?: any }} run
+   * @param {number | null} from the time from which a hands-on session plays, in microseconds
    */
-  async run({ came, story, trace, beside }) {
+  async run({ came, story, trace, beside }, from) {
     /** The second run's overrides, which distinguish two runs of the same release. @type {string[]} */
     const set = trace.beside?.head.set ?? [];
-    this.say("");
-    this.said.append(
-      ...verdict(came),
+    this.said.classList.remove("bad");
+    this.said.replaceChildren(
+      // The verdict of a hands-on session would tell the learner what is about to happen.
+      ...(from === null ? verdict(came) : ["Click a node or a link.", identity(came)]),
       " ",
       h("button", { type: "button", title: "Save this run as a self-contained HTML page", onclick: () => savePage(trace) }, "Save the page"),
       ...(beside ? [`\nSecond run${set.length > 0 ? `, with ${set.join(" ")}` : ""}: `, ...verdict(beside)] : []),
     );
-    const frame = h("iframe", { src: "run.html", title: "The run" });
-    const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
-    this.rest.append(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre", {}, story)));
-    // On a narrow screen the results are below the editor.
-    this.said.scrollIntoView({ block: "nearest" });
-    await loaded;
-    frame.contentWindow?.postMessage(trace, location.origin);
+    // A hands-on session keeps its frame, and with it the view that the user has chosen.
+    const frame = this.frame ?? h("iframe", { src: "run.html", title: "The run" });
+    if (!frame.isConnected) {
+      const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
+      this.rest.append(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre")));
+      // On a narrow screen the results are below the editor.
+      this.said.scrollIntoView({ block: "nearest" });
+      await loaded;
+    }
+    this.rest.querySelector("pre")?.replaceChildren(story);
+    frame.contentWindow?.postMessage({ ...trace, hands_on: { at_us: from } }, location.origin);
     frame.focus();
   }
 
@@ -103,19 +121,21 @@ export class Results {
  * Renders the result of a run with its release, seed and hash.
  * @param {any} came
  */
-function verdict({ era, seed, hash, in_words, is_broken, as_expected, differences }) {
+function verdict(came) {
+  const { in_words, is_broken, as_expected, differences } = came;
   const isWritten = as_expected === null ? "" : as_expected ? ", as the file expects" : `, which the file does not expect: ${differences.join("; ")}`;
-  return [h("b", { class: is_broken ? "bad" : "good" }, in_words), isWritten, h("small", {}, ` Kafka ${era}, seed ${seed}, hash `, h("code", { class: "hash" }, hash))];
+  return [h("b", { class: is_broken ? "bad" : "good" }, in_words), isWritten, identity(came)];
 }
+
+/** @param {{ era: string, seed: number, hash: string }} came */
+const identity = ({ era, seed, hash }) => h("small", {}, ` Kafka ${era}, seed ${seed}, hash `, h("code", { class: "hash" }, hash));
 
 /**
  * Downloads the page with its trace embedded, as `trial view` writes it.
  * @param {object} trace
  */
 async function savePage(trace) {
-  const page = await (await fetch("run.html")).text();
-  const data = JSON.stringify(trace).replaceAll("<", "\\u003c");
-  const whole = page.replace('id="trace">null', () => `id="trace">${data}`);
+  const whole = withTrace(await (await fetch("run.html")).text(), trace);
   const address = URL.createObjectURL(new Blob([whole], { type: "text/html" }));
   h("a", { href: address, download: "run.html" }).click();
   setTimeout(() => URL.revokeObjectURL(address), 1000);

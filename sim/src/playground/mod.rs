@@ -6,6 +6,7 @@
 //! 3. Runs use the same code as the command line, and have the same hashes. This module has no browser-specific code;
 //!    that is in the package `sim/browser/`.
 
+mod intervene;
 mod search;
 mod subject;
 
@@ -22,12 +23,14 @@ use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, first_era, run, run_kept};
 use crate::scenario::source::Source;
+use crate::scenario::step::Step;
 use crate::scenario::validate::ValidScenario;
 use crate::trace::Zoom;
 use crate::view::{ViewModel, page, trace};
 use kafka::config::{ConfigKind, Definition, has_an_effect};
 use kafka::era::Era;
 use kafka::rules::Rules;
+use kafka::time::Time;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -52,6 +55,8 @@ enum Question {
     Check { subject: Subject },
     /// Runs a scenario and returns its trace, optionally with a second run for comparison.
     Run { subject: Subject },
+    /// Returns the text of a scenario that runs like the given one until `at_us`, and then executes `step`.
+    Intervene { subject: Subject, at_us: u64, step: Option<Box<Step>> },
     /// Runs a scenario once in each Kafka release for which the scenario file gives an expected result.
     Releases { subject: Subject },
     /// Runs a scenario several times, once for each random seed in a range.
@@ -112,6 +117,9 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
                 first["trace"]["beside"] = second["trace"].take();
             }
             Ok(first)
+        }
+        Question::Intervene { subject, at_us, step } => {
+            intervene::intervene(&subject, Time(at_us), step.map(|step| *step)).map(Value::from)
         }
         Question::Releases { subject } => {
             let ready = Subject { era: String::new(), ..subject.clone() }.read()?;

@@ -115,3 +115,42 @@ fn an_invalid_profile_is_rejected_as_on_the_command_line() {
         );
     }
 }
+
+/// Returns the subject after a click.
+fn clicked(subject: &Value, at_us: u64, step: &Value) -> Value {
+    let (answer, _) = ask(&json!({ "do": "intervene", "subject": subject, "at_us": at_us, "step": step }));
+    json!({ "name": "session.json", "text": answer["answer"].as_str().unwrap_or_else(|| panic!("{answer}")) })
+}
+
+#[test]
+fn a_click_keeps_the_past_and_gives_a_file_with_its_own_verdict() {
+    let run = |subject: &Value| ask(&json!({ "do": "run", "subject": subject })).0["answer"].take();
+    for (name, era, seed) in
+        [("tour/hands-on", "", ""), ("tour/04-failover", "4.1", "7"), ("election/unclean", "", "")]
+    {
+        let mut subject = story(name);
+        (subject["era"], subject["seed"]) = (era.into(), seed.into());
+        let before = run(&subject);
+        let begins = before["trace"]["begins_us"].as_u64().unwrap();
+        let after = run(&clicked(&subject, begins + 3_000_000, &json!({ "kill": "broker-2" })));
+        assert_eq!(after["came"]["as_expected"], true, "{name}");
+        let kill =
+            after["trace"]["faults"].as_array().unwrap().last().unwrap()["event"].as_u64().unwrap() as usize;
+        let times =
+            |run: &Value| -> Vec<u64> { serde_json::from_value(run["trace"]["times"].clone()).unwrap() };
+        assert_eq!(times(&after)[..kill], times(&before)[..kill], "{name}");
+        assert_eq!(times(&after)[..=kill].iter().sum::<u64>(), 3_000_000, "{name}");
+    }
+}
+
+#[test]
+fn a_click_after_rewinding_replaces_the_later_clicks() {
+    let (start, pause) = (story("tour/hands-on"), json!({ "pause": "broker-1" }));
+    let killed = clicked(&start, 9_000_000, &json!({ "kill": "broker-0" }));
+    assert_eq!(clicked(&killed, 7_000_000, &pause), clicked(&start, 7_000_000, &pause));
+    for (at_us, node) in [(0, "broker-9"), (u64::MAX, "broker-0")] {
+        let (answer, _) =
+            ask(&json!({ "do": "intervene", "subject": start, "at_us": at_us, "step": { "kill": node } }));
+        assert!(answer["problems"].is_array(), "{answer}");
+    }
+}

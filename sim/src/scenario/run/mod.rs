@@ -40,7 +40,7 @@ mod quiet;
 pub(in crate::scenario) mod record_styles;
 mod result;
 pub(in crate::scenario) mod sends;
-#[cfg(feature = "cli")]
+#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command runs a guided search"))]
 pub(crate) mod stepper;
 pub(in crate::scenario) mod traffic;
 pub(in crate::scenario) mod transforms;
