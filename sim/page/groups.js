@@ -16,9 +16,9 @@ const GROUP_TRACKS = 12;
 /** The class and the symbol of each activity of a member. @type {Record<string, [string, string]>} */
 const ACTIVITIES = {
   polling: ["calm", ""],
-  processing: ["by-3", "■"],
-  committing: ["by-5", "✓"],
-  spinning: ["waiting", "↻"],
+  processing: ["busy", "■"],
+  committing: ["busy", "✓"],
+  spinning: ["waiting", "∞"],
   closed: ["calm", ""],
   "not polling": ["bad", "!"],
 };
@@ -119,6 +119,6 @@ export function groupView(moment) {
     h("section", {}, h("h2", {}, `Group ${group.name}`, coordinator !== undefined && h("small", {}, ` coordinator: ${run.name(coordinator)}`)), trackAxis(moment), generationRow(moment, group)),
     h("section", {}, h("h2", {}, "Owner of each partition"), ...ownerRows(moment, group, members)),
     h("section", {}, h("h2", {}, "What each member is doing"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(moment, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
-    h("p", { class: "key" }, "∅ no running owner · ■ processing · … joining · ↻ rebalancing, or spinning: a busy loop in poll · removed: no longer in the group, but still has partitions · lag: high watermark minus the committed offset, or else the log start offset"),
+    h("p", { class: "key" }, "∅ no running owner · ■ processing · … joining · ↻ rebalancing · ∞ spinning: a busy loop in poll · removed: no longer in the group, but still has partitions · lag: high watermark minus the committed offset, or else the log start offset"),
   ];
 }

@@ -62,7 +62,7 @@ function replicaBox(moment, partition, replica) {
     h("div", { class: "copy-head" }, h("b", {}, partition.name), h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && `, epoch ${epoch}`), isrLabel(moment, partition, replica)),
     h("div", { class: "log" }, ...logLine(moment, partition, replica, REPLICA_CELLS)),
     part === "leader" && !isElected && h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
-    isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "elected from outside the ISR"),
+    isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "was elected from outside the ISR"),
     lackNote(moment, partition, replica),
   );
 }

@@ -76,7 +76,7 @@ export class Overview {
       { class: "overview" },
       h("div", { class: "bar-names" }, ...this.names),
       track,
-      h("div", { class: "scale" }, h("span", {}, inSeconds(run.millis(0))), name !== "" && h("span", {}, name), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), h("span", {}, inSeconds(Math.floor(until / 1000)))),
+      h("div", { class: "scale" }, h("span", {}, inSeconds(run.millis(0))), h("span", {}, name || "▼ fault · △ repair · ✕ violation"), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), h("span", {}, inSeconds(Math.floor(until / 1000)))),
     );
   }
 

@@ -43,7 +43,7 @@ function openTransactions({ run, event, micros }, partition, replica) {
     const state = owner && after(owner.state, event);
     const isUnknown = state && !state.partitions.includes(partition.name) && currentLeader(run, partition, event) === replica;
     const text = `A transaction of ${owner?.id ?? `producer id ${producer}`} has been open from offset ${first} for ${inSeconds(Math.floor((micros - run.times[opened]) / 1000))}.`;
-    return h("p", { class: isUnknown ? "alert" : "" }, text, isUnknown && ` Its coordinator has no open transaction in ${partition.name}, so no marker is due.`);
+    return h("p", { class: isUnknown ? "alert" : "" }, text, isUnknown && ` Its coordinator has no open transaction in ${partition.name}, so no timeout will end it.`);
   });
 }
 
@@ -62,7 +62,7 @@ function transactionalLog(moment, partition) {
   const isShown = (/** @type {number} */ index) => index >= copies.length - 10 || flagged.some((near) => Math.abs(near - index) <= 1);
   const line = withFlags(copies, flags, (copy, index) => isShown(index) && batchCell(moment, partition, copy, [states.get(copy)], states.get(copy) ?? (copy.batch?.producer_id === undefined ? "no transaction" : "no marker")));
   const reader = (/** @type {typeof readers[0]} */ { node, position, readsCommitted }) =>
-    h("p", {}, h("b", {}, run.name(node)), ` (${readsCommitted ? "read_committed" : "read_uncommitted"}) is at offset ${position}`, readsCommitted && position >= stable && position < mark ? h("b", { class: "warn" }, `, and cannot read past the last stable offset: ${mark - position} behind the high watermark.`) : ".", ` It ${clientSummary(moment, node)}.`);
+    h("p", {}, h("b", {}, run.name(node)), ` (${readsCommitted ? "read_committed" : "read_uncommitted"}) is at offset ${position}`, readsCommitted && position >= stable && position < mark ? h("b", { class: "warn" }, `, and cannot read past the last stable offset, although the high watermark is ${mark}.`) : ".", ` It ${clientSummary(moment, node)}.`);
   const where = ` on ${run.name(replica.node)}, ${run.part(replica, event).part === "leader" ? "the leader" : "which does not act as leader now"}`;
   return h("section", { "data-partition": partition.name }, h("h2", {}, partition.name, h("small", {}, where)), h("div", { class: "strip" }, ...line), ...openTransactions(moment, partition, replica), ...readers.map(reader));
 }

@@ -45,7 +45,7 @@ async function layoutProblems(page) {
 const SUBJECTS = [
   ["tour/06-unclean-election", "broker-1 leads orders-0, epoch", "Cluster", [/does not have the acknowledged m2/, /elected from outside the ISR/, /✕ DOWN/]],
   ["groups/cooperative-livelock", "end of the run", "Groups", [/orders-2[^]*no commit[^]*offset 0 processed 4 times/, /failed commits: 2/, /generation 4/]],
-  ["transactions/late-produce-hangs", "end of the run", "Transactions", [/no marker is due/, /last stable offset 1/, /consumer-1 \(read_committed\) is at offset 1, and cannot/]],
+  ["transactions/late-produce-hangs", "end of the run", "Transactions", [/no timeout will end it/, /last stable offset 1/, /consumer-1 \(read_committed\) is at offset 1, and cannot/]],
   ["quorum/split-vote", "end of the run", "Quorum", [/Leader, epoch 4/, /voted for 103/]],
   ["log/compaction", "end of the run", "Log", [/bob=bob1\s+on disk/, /bob=bob2\s+page cache only/, /compacted:\s+ann1/]],
   ["load/slow-disk-blocks-handlers", "NO IDLE", "Load", [/2 blocked, 1 waiting for the disk/]],
