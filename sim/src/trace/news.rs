@@ -23,6 +23,9 @@ pub struct News {
     /// Maps each group member id to the incarnation of the consumer process that joined under that id. Each restart of
     /// a process is a new incarnation.
     lives: BTreeMap<Arc<str>, u32>,
+    /// The KRaft partitions that are recovering from an unclean election, each with the elected leader and the offset
+    /// of the election in the metadata log.
+    unclean: BTreeMap<TopicPartition, (BrokerId, Offset)>,
 }
 
 impl News {
@@ -43,6 +46,29 @@ impl News {
             is_news |= told.insert(*partition, leader) != Some(leader);
         }
         is_news
+    }
+
+    /// Stores the change of a partition at offset `at` of the metadata log. A partition is recovering from an unclean
+    /// election until its leader reports otherwise, so only the first such change with a leader is the election.
+    pub(super) fn on_partition_change(
+        &mut self,
+        partition: TopicPartition,
+        leader: BrokerId,
+        is_recovering: bool,
+        at: Offset,
+    ) {
+        if !is_recovering {
+            self.unclean.remove(&partition);
+        } else if leader != BrokerId::NONE
+            && self.unclean.get(&partition).is_none_or(|(known, _)| *known != leader)
+        {
+            self.unclean.insert(partition, (leader, at));
+        }
+    }
+
+    /// Returns whether the latest change of a partition, at offset `at` of the metadata log, is an unclean election.
+    pub(super) fn is_unclean_election(&self, partition: TopicPartition, at: Offset) -> bool {
+        self.unclean.get(&partition).is_some_and(|(_, elected_at)| *elected_at == at)
     }
 
     /// Forgets which partition leaders controllers have sent to a broker. Called when that broker has just started.
@@ -71,5 +97,21 @@ impl News {
     /// a process is a new incarnation.
     pub fn life_of(&self, member: &str) -> Option<u32> {
         self.lives.get(member).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unclean_election_is_marked_once() {
+        let (mut news, partition) = (News::default(), TopicPartition::new("t", 0));
+        let changes = [(1, true), (1, true), (-1, true), (1, true), (2, true), (2, false), (2, true)];
+        let marks = (0..).map(Offset).zip(changes).map(|(at, (leader, is_recovering))| {
+            news.on_partition_change(partition, BrokerId(leader), is_recovering, at);
+            news.is_unclean_election(partition, at)
+        });
+        assert_eq!(Vec::from_iter(marks), [true, false, false, false, true, false, true]);
     }
 }

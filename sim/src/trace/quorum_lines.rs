@@ -10,7 +10,6 @@ use kafka::ids::{BrokerId, LeaderEpoch};
 use kafka::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::messages::vote::{VoteRequest, VoteResponse};
-use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::note::QuorumNote;
 
 pub fn vote(request: &VoteRequest) -> String {
@@ -191,12 +190,8 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             let broker = scene.broker(*broker);
             controller_line(format!("starts the controlled shutdown of {broker}"))
         }
-        QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, .. } => {
-            // A partition is in the state `Recovering` from an unclean election until its leader reports otherwise.
-            let controller = scene.nodes.quorum_controller(scene.node).filter(|_| *leader != BrokerId::NONE);
-            let state = controller.and_then(|(controller, _)| controller.applied().partition(*partition));
-            let is_unclean = state.is_some_and(|state| state.recovery == LeaderRecoveryState::Recovering);
-            let unclean = if is_unclean { " UNCLEAN" } else { "" };
+        QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, at } => {
+            let unclean = if scene.news.is_unclean_election(*partition, *at) { " UNCLEAN" } else { "" };
             let leader = match *leader {
                 BrokerId::NONE => "NO leader".to_owned(),
                 leader => format!("leader {leader}"),

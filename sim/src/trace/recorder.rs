@@ -39,7 +39,8 @@ use crate::world::facts::{EventId, LifeEvent, Wait};
 use crate::world::nodes::Nodes;
 use kafka::command::Delivery;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
-use kafka::note::{ClientNote, ControllerNote, Decided, GroupNote, Note, ReplicaNote};
+use kafka::metadata::fields::LeaderRecoveryState;
+use kafka::note::{ClientNote, ControllerNote, Decided, GroupNote, Note, QuorumNote, ReplicaNote};
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -374,6 +375,13 @@ impl Recorder {
             }
             Fact::Note(Note::Group(group, GroupNote::Committed { offsets })) => {
                 return self.news.committed(group, offsets);
+            }
+            Fact::Note(Note::Quorum(QuorumNote::PartitionChanged { partition, leader, at, .. })) => {
+                let controller = nodes.quorum_controller(node);
+                let state = controller.and_then(|(controller, _)| controller.applied().partition(*partition));
+                let is_recovering =
+                    state.is_some_and(|state| state.recovery == LeaderRecoveryState::Recovering);
+                self.news.on_partition_change(*partition, *leader, is_recovering, *at);
             }
             Fact::Life(LifeEvent::Started, _) => {
                 if let Some(broker) = nodes.broker(node) {
