@@ -21,7 +21,7 @@ pub(super) fn merged(mut object: Value, more: Value) -> Value {
 
 impl ViewModel<'_> {
     /// Returns the number of an event in the trace.
-    fn number(&self, event: EventId) -> u64 {
+    pub(super) fn number(&self, event: EventId) -> u64 {
         event.0.saturating_sub(self.moments.first.0)
     }
 

@@ -25,7 +25,7 @@ const LOST: u8 = 4;
 pub fn trace(picture: &ViewModel<'_>) -> Value {
     let ViewModel { head, world, moments, story, end, causes } = picture;
     let first = moments.first.0;
-    let event = |event: EventId| event.0.saturating_sub(first);
+    let event = |event: EventId| picture.number(event);
     let mut before = moments.events[0].0;
     let mut times = Vec::with_capacity(moments.events.len());
     let mut back = Vec::with_capacity(moments.events.len());
