@@ -50,7 +50,10 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
 /// or none of its replicas may be elected.
 pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
-    if ghost.deletion == Deletion::Begun {
+    // A ZooKeeper controller elects no leader for a topic that is marked for deletion, and does not tell the leader
+    // when it removes a replica from the ISR. A new controller deletes no replica of that topic while one is offline.
+    let is_marked = nodes.has_zookeeper() && nodes.control_plane().is_being_deleted(ghost.partition.topic);
+    if is_marked || ghost.deletion == Deletion::Begun {
         return Some("the topic is being deleted".to_owned());
     }
     let can_lead = |seen: &Seen| seen.alive && ghost.in_controller_isr(seen);

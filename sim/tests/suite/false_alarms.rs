@@ -458,6 +458,22 @@ fn retention_may_delete_a_record_before_its_acknowledgement_arrives() {
     assert_eq!(violations(text), [""; 0]);
 }
 
+/// The log of broker-0 has commits of group h at the offsets where broker-1 has appended commits of group g.
+#[test]
+fn a_coordinator_need_not_load_a_commit_that_an_unclean_election_has_replaced() {
+    let text = r#"{ "title": "Two unclean elections", "verdicts": { "3.1.0": "holds", "3.9": "holds" },
+        "cluster": { "brokers": 3, "controller_at": "broker-2",
+        "settings": { "unclean.leader.election.enable": true },
+        "topics": { "t": { "assignment": [[2]] }, "__consumer_offsets": { "assignment": [[0, 1]] } },
+        "clients": { "consumer-1": { "group.id": "g" }, "consumer-2": { "group.id": "h", "subscribe": "t",
+        "auto.commit.interval.ms": 500 } } },
+        "steps": [{ "run_for": "5s" }, { "shutdown": "broker-1" }, { "run_for": "20s" }, { "close": "consumer-2" },
+        { "shutdown": "broker-0" }, { "run_for": "20s" }, { "restart": "broker-1" },
+        { "subscribe": { "by": "consumer-1", "to": "t" } }, { "run_for": "20s" }, { "kill": "broker-1" },
+        { "fence": "broker-1" }, { "restart": "broker-0" }, { "run_for": "5s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
 #[test]
 fn a_follower_may_keep_a_deleted_batch_where_the_leader_has_compacted_another() {
     let text = r#"{ "title": "Compaction", "verdicts": { "4.4": "holds" },
@@ -477,4 +493,30 @@ fn a_follower_may_keep_a_deleted_batch_where_the_leader_has_compacted_another() 
         {"run_for": "15s"}, {"shutdown": "broker-1"}, {"run_until": {"leader": {"of": "orders-0", "is":
         "broker-0"}}}, {"run_for": "5s"}] }"#;
     assert_eq!(violations(text), [""; 0]);
+}
+
+/// A former leader appends records while the controller deletes the znodes of the topic.
+#[test]
+fn a_replica_that_a_topic_deletion_has_missed_is_not_part_of_a_new_topic() {
+    let text = r#"{ "title": "A removed replica of a deleted topic", "verdicts": { "3.9": "holds" },
+        "cluster": { "brokers": 2, "controller_at": "broker-1", "topics": { "t": { "assignment": [[0, 1]] } },
+        "clients": { "producer-1": { "acks": 1 } } },
+        "steps": [{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "hold": { "api": "StopReplica", "to": "broker-0" } }, { "reassign": { "t-0": [1] } }, { "run_for": "1s" },
+        { "slow_link": { "from": "broker-1", "to": "zookeeper", "latency": "200ms" } },
+        { "delete_topic": { "topic": "t" } },
+        { "produce": { "to": "t-0", "values": ["a", "b", "c", "d", "e", "f", "g", "h", "i"], "every": "800ms" } },
+        { "run_for": "9s" }, { "kill": "broker-0" }, { "restart": "broker-0" }, { "run_for": "1s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn a_topic_whose_deletion_waits_for_an_offline_replica_needs_no_leader() {
+    // The new controller bumps the leader epoch in ZooKeeper, and does not tell the leader.
+    let text = r#"{ "title": "A deletion during a controller failover",
+        "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1, 2]] } } },
+        "in_force": ["leader-arrives"],
+        "steps": [{ "kill": "broker-2" }, { "delete_topic": { "topic": "t" } }, { "run_for": "40s" }],
+        "verdicts": { "2.8.1": "holds", "3.9": "holds" } }"#;
+    assert_eq!(violations(text), Vec::<String>::new());
 }

@@ -12,6 +12,7 @@ use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::group::partition_for;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
+use kafka::log::partition_log::PartitionLog;
 use kafka::time::{Time, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -75,6 +76,21 @@ type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 pub(in crate::checkers) struct StoredOffset {
     pub offset: Offset,
     pub appended_at: Offset,
+    /// The leader epoch of the commit record, if the coordinator's log contained that record.
+    epoch: Option<LeaderEpoch>,
+}
+
+impl StoredOffset {
+    /// Returns whether a log of `__consumer_offsets` has a record of another leader epoch at the offset of the commit
+    /// record. An unclean leader election can cause that.
+    pub(in crate::checkers) fn is_replaced_in(&self, log: &PartitionLog) -> bool {
+        self.epoch.zip(epoch_at(log, self.appended_at)).is_some_and(|(own, other)| own != other)
+    }
+}
+
+/// Returns the leader epoch of the batch that contains `offset`.
+fn epoch_at(log: &PartitionLog, offset: Offset) -> Option<LeaderEpoch> {
+    log.batches_from(offset).first().filter(|batch| batch.base_offset <= offset).map(|batch| batch.epoch)
 }
 
 impl GroupSeen {
@@ -136,7 +152,7 @@ impl GroupSeen {
     }
 
     /// Copies the committed offsets, and the positions of their commit records, from the group's latest coordinator.
-    fn update_stored(&mut self, group: &Group, by: Coordinator) {
+    fn update_stored(&mut self, group: &Group, by: Coordinator, log: Option<&PartitionLog>) {
         if self.stored_version.is_none_or(|(before, _)| before != by) {
             self.stored.clear();
         }
@@ -144,7 +160,8 @@ impl GroupSeen {
             match group.offsets.get(&partition) {
                 Some(record) => {
                     let (offset, appended_at) = (record.committed.offset, record.appended_at);
-                    self.stored.insert(partition, StoredOffset { offset, appended_at });
+                    let epoch = log.and_then(|log| epoch_at(log, appended_at));
+                    self.stored.insert(partition, StoredOffset { offset, appended_at, epoch });
                 }
                 None => drop(self.stored.remove(&partition)),
             }
@@ -242,8 +259,8 @@ impl GroupsSeen {
             });
             Arc::make_mut(&mut self.coordinators).insert(partition.partition, now);
         }
-        let log_end = nodes.broker(node).and_then(|broker| broker.replica(partition));
-        let log_end = log_end.map_or(Offset::ZERO, |view| view.log.end_offset());
+        let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
+        let log_end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
         let of_partition = |name: &str| coordinator.partition_of(name) == partition.partition;
         let groups = Arc::make_mut(&mut self.groups);
         for group in coordinator.groups().filter(|group| of_partition(&group.name)) {
@@ -256,7 +273,7 @@ impl GroupsSeen {
         }
         for (name, seen) in groups.iter_mut().filter(|(name, _)| of_partition(name)) {
             match coordinator.group(name) {
-                Some(group) => seen.update_stored(group, now),
+                Some(group) => seen.update_stored(group, now, log),
                 None => {
                     (seen.assignment_version, seen.committed_version, seen.stored_version) =
                         (None, None, None);

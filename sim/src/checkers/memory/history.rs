@@ -437,6 +437,11 @@ impl History {
             return false;
         }
         let agreed = nodes.control_plane();
+        if nodes.has_zookeeper() && agreed.partition_state(partition).is_none() {
+            // The controller deletes a partition's state znode before the topic's znode. In between, ZooKeeper still
+            // has the id and the assignment of the deleted topic.
+            return true;
+        }
         match view.log.topic_id() {
             Some(id) => Some(id) != agreed.topic_id(partition.topic),
             None => !agreed.assigned(partition).contains(&broker),

@@ -41,7 +41,9 @@ pub(in crate::checkers) fn on_mark(
             let known = group
                 .and_then(|group| group.offsets.get(consumed_partition))
                 .map(|record| record.appended_at);
-            if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset()) {
+            if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset())
+                || stored.is_replaced_in(log)
+            {
                 continue;
             }
             // Do not report the offset commit as missed if the coordinator has loaded it as a pending offset of an open

@@ -21,8 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "the property does not apply to partitions whose whole ISR is down, or to replicas that a \
-         replication throttle is holding back",
+    excused: "the property does not apply to partitions whose whole ISR is down or whose topic is being deleted, \
+         or to replicas that a replication throttle is holding back",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {

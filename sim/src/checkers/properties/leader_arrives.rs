@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "the property does not apply to partitions whose whole ISR is down",
+    excused: "the property does not apply to partitions whose whole ISR is down, or whose topic is being deleted",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
