@@ -13,6 +13,7 @@ use crate::scenario::file::{Scenario, Verdict};
 use crate::scenario::parse::Parsed;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Going, Gone, Keep, Onlooker, go};
+use crate::scenario::settings::remove_ignored;
 use crate::scenario::source::{Positions, Source};
 use crate::scenario::step::{Kind, Step};
 use crate::scenario::validate::{ValidScenario, validate};
@@ -45,6 +46,7 @@ impl Case {
         let mut plan = without_remarks(scenario);
         plan.phases = scenario.phases_from(seed);
         plan.seed = None;
+        remove_ignored(&mut plan, era);
         plan.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
         Case { plan, release: era.release, rules: Vec::new(), seed }
     }

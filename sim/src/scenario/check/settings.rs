@@ -38,6 +38,17 @@ pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, S
     settings
 }
 
+/// Removes the ZooKeeper-only or KRaft-only broker settings that `era` ignores. They are valid only while the scenario
+/// has a verdict for a release that knows them.
+pub(crate) fn remove_ignored(scenario: &mut Scenario, era: &Era) {
+    let mut cluster = scenario.cluster.clone();
+    let of_brokers = cluster.brokers.0.0.iter_mut().map(|(_, settings)| settings);
+    for settings in of_brokers.chain([&mut cluster.settings]) {
+        settings.0.retain(|(name, _)| !is_of_others(scenario, era, name));
+    }
+    scenario.cluster = cluster;
+}
+
 /// Returns all of a broker's settings in the file: `cluster.settings`, overridden by the broker's own entry.
 pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)> {
     let mut settings = pairs(&scenario.cluster.settings);
