@@ -66,6 +66,18 @@ impl fmt::Display for Attribution {
 
 /// Finds the causes of a test run's failures. `fails_by` lists the failures by name, such as the violated properties.
 pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attribution {
+    let mut unlimited = u64::MAX;
+    causes_within(case, fails_by, judge, &mut unlimited).expect("the reruns have no limit")
+}
+
+/// Finds the causes like [`causes`], and subtracts the events of the reruns from `events_left`. Returns `None` if no
+/// events are left before the analysis is complete.
+pub(crate) fn causes_within(
+    case: &Case,
+    fails_by: &[&'static str],
+    judge: Judge<'_>,
+    events_left: &mut u64,
+) -> Option<Attribution> {
     let mut all = Attribution::default();
     let mut pending = vec![(case.clone(), strongest_first(fails_by))];
     let mut searches = 0;
@@ -75,7 +87,13 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         }
         searches += 1;
         let search = Search::new(&base, &left, judge, BUDGET);
-        let Some(cure) = (searches <= ROUNDS).then(|| search.cure()).flatten() else {
+        search.events_left.set(*events_left);
+        let cure = (searches <= ROUNDS).then(|| search.cure()).flatten();
+        *events_left = search.events_left.replace(u64::MAX);
+        if *events_left == 0 {
+            return None;
+        }
+        let Some(cure) = cure else {
             let first = fails_by.iter().copied().find(|name| left.contains(name)).unwrap_or(left[0]);
             if first == left[0] {
                 all.0.push(Explained { fails_by: left.clone(), causes: Vec::new(), alike: search.alike() });
@@ -101,7 +119,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         }
         pending.extend([(fixed, remaining), (base.clone(), unrelated)]);
     }
-    all
+    Some(all)
 }
 
 /// Decides which failures of a test run are consequences of its most severe failure (`strongest`). The candidates are
@@ -130,4 +148,30 @@ fn consequences(
             || partitions(name).iter().any(|partition| affected.contains(partition));
         can_follow && is_affected
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::run::RunResult;
+    use kafka::era::Era;
+
+    #[test]
+    fn an_analysis_that_reaches_its_limit_has_no_result() {
+        let era = Era::parse("4.4").unwrap();
+        let path =
+            concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/log/truncation-undone-by-power-loss.json");
+        let ready = crate::scenario::parse::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
+        let case = Case::of(ready.scenario(), &era, 0);
+        let judge =
+            |result: &RunResult| result.violations.iter().map(|violation| violation.property).collect();
+        let analyse = |mut left| (causes_within(&case, &["log-matching"], &judge, &mut left), left);
+        let (complete, left) = analyse(u64::MAX);
+        assert_eq!(complete.as_ref().unwrap().causes(), [&Cause::Known("unflushed-truncation")]);
+        let cost = u64::MAX - left;
+        assert_eq!(analyse(cost + 1), (complete, 1));
+        for limit in [1, cost / 2, cost - 1] {
+            assert_eq!(analyse(limit), (None, 0), "limit {limit}");
+        }
+    }
 }

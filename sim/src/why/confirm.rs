@@ -133,7 +133,7 @@ impl Search<'_> {
     /// `fixed`, the test case with the fix, until an event occurs at a different time than in the failing run.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
-        fixed.watched(self.budget, &mut |world: &World| {
+        self.rerun(fixed, Going::default(), &mut |world: &World| {
             let is_same = self.schedule.get(common.len()).is_some_and(|(at, _)| *at == world.now());
             if is_same {
                 common.push((world.now(), world.events()));
@@ -224,8 +224,8 @@ impl Search<'_> {
     fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
         let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
         let before_first_step = |case: &Case| {
-            let going = Going { budget: self.budget, keep: Keep::Steps, ..Going::default() };
-            case.go(going, &mut |world: &World| world.now() <= end)?.forks.into_iter().next()
+            let going = Going { keep: Keep::Steps, ..Going::default() };
+            self.rerun(case, going, &mut |world: &World| world.now() <= end)?.forks.into_iter().next()
         };
         let fails = |case: &Case, start: &Fork, broker: NodeId| {
             let mut fork = start.clone();
@@ -248,8 +248,8 @@ impl Search<'_> {
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
-            let going = Going { budget: self.budget, keep, ..Going::default() };
-            case.go(going, &mut |world: &World| world.events() <= events)?.forks.pop()
+            let going = Going { keep, ..Going::default() };
+            self.rerun(case, going, &mut |world: &World| world.events() <= events)?.forks.pop()
         };
         let both = |keep: fn(u64) -> Keep| {
             let without_fix = fork(self.base, events[WITHOUT_FIX], keep(events[WITHOUT_FIX]))?;

@@ -6,7 +6,7 @@
 //! retry of the batch as a duplicate.
 
 use super::case::Case;
-use super::known::{replace_steps, set};
+use super::prevention::{replace_steps, set};
 use crate::checkers::Violation;
 use crate::checkers::properties::has_size_and_time_of;
 use crate::scenario::step::Step;

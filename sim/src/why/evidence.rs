@@ -18,6 +18,7 @@ use crate::scenario::words::Setting;
 use crate::world::World;
 use kafka::command::{Delivery, TransactionCall};
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Request;
 use kafka::raft::client::RaftClient;
 use kafka::time::Time;
@@ -62,6 +63,8 @@ pub(super) enum Evidence {
     RetriedBatchDeleted,
     /// Evidence of a known Kafka bug: in the failing run, a leader lacked records that another replica had deleted.
     OffsetsReused,
+    /// Evidence of a known Kafka bug: in the failing run, a broker restarted with a batch that it had truncated.
+    TruncationUndone,
     /// Evidence of a known Kafka bug: the failing run violates the correctness property with this name. Violating that
     /// property is the bug's direct effect.
     Violation(&'static str),
@@ -79,6 +82,7 @@ impl Evidence {
             (self, property),
             (Evidence::TombstoneMissed, "compacted-replicas-agree")
                 | (Evidence::RetriedBatchDeleted, "exactly-once-append")
+                | (Evidence::TruncationUndone, "epoch-monotone")
         )
     }
 
@@ -116,6 +120,7 @@ impl Evidence {
             }
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
             Evidence::OffsetsReused => offsets_reused(&run.end()?, violation?),
+            Evidence::TruncationUndone => truncation_undone(&run, violation?.partition),
             Evidence::Violation(property) => {
                 let violations = case.watched(budget, &mut |_| true)?.result.violations;
                 violations.into_iter().find(|violation| violation.property == property)?.report.pop()
@@ -200,6 +205,30 @@ fn deleted_offsets_lost(run: &Run<'_>, partition: TopicPartition) -> Option<Stri
                     end = seen.end
                 )
             })
+        })
+    })
+}
+
+/// Searches the failing run for a broker that restarted with a batch that it had removed from its log.
+fn truncation_undone(run: &Run<'_>, partition: TopicPartition) -> Option<String> {
+    // Maps each broker to two values, as last observed: the incarnation number of its process, and the batches that it
+    // had removed and not fetched again.
+    let mut removed: BTreeMap<NodeId, (u32, Vec<BatchInfo>)> = BTreeMap::new();
+    run.first(|world| {
+        let ghost = world.checks.history.get(partition)?;
+        ghost.replicas.iter().find_map(|seen| {
+            let is_in_log = |batch: &BatchInfo| seen.batches.iter().any(|own| own == batch);
+            let drops = ghost.drops.iter().filter(|drop| drop.node == seen.node && !drop.by_loss);
+            let absent = drops.map(|drop| drop.batch).filter(|batch| !is_in_log(batch)).collect();
+            let (life, before) = removed.insert(seen.node, (seen.life, absent))?;
+            let batch = before.into_iter().find(|batch| life != seen.life && is_in_log(batch))?;
+            Some(format!(
+                "{broker} restarted at {millis} ms with the batch at offset {offset} of {partition}, which it had \
+                 truncated.",
+                broker = world.nodes.name(seen.node),
+                millis = world.now().millis(),
+                offset = batch.base_offset
+            ))
         })
     })
 }
@@ -333,6 +362,8 @@ mod tests {
             ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::RepeatedMarker, true),
             ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::LateRequest, false),
             ("transactions/coordinator-clock-set-back", "2.8", Evidence::TransactionEndLost, false),
+            ("log/truncation-undone-by-power-loss", "4.4", Evidence::TruncationUndone, true),
+            ("election/last-replica-standing", "2.8", Evidence::TruncationUndone, false),
             ("log/retry-after-retention", "4.4", Evidence::RetriedBatchDeleted, true),
             ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
         ];

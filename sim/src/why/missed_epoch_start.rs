@@ -7,8 +7,8 @@
 //! truncate its uncommitted records.
 
 use super::case::Case;
-use super::known::set;
 use super::missed_tombstone::has_compacted_topic;
+use super::prevention::set;
 use crate::world::World;
 use kafka::broker::view::Role;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};

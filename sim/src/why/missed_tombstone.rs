@@ -7,7 +7,7 @@
 //! tombstone or marker.
 
 use super::case::Case;
-use super::known::{replace_steps, set};
+use super::prevention::{replace_steps, set};
 use crate::scenario::file::Scenario;
 use crate::scenario::step::Step;
 use crate::scenario::words::Setting;

@@ -34,6 +34,7 @@ mod missed_epoch_start;
 mod missed_tombstone;
 pub mod only_known;
 pub mod otherwise;
+mod prevention;
 mod related;
 pub mod report;
 mod scope;

@@ -3,7 +3,7 @@
 //!
 //! 1. A fix applies behaviour changes of later Kafka releases, or prevents known Kafka bugs. Only the parts of Kafka
 //!    that can cause the failure are considered (`scope`).
-//! 2. After two special cases (KIP-447, and a replica that missed a tombstone), fixes are tried in this order:
+//! 2. After the special cases (KIP-447, and known bugs that other fixes hide), fixes are tried in this order:
 //!    - one behaviour change of a later release, or the prevention of one known bug ([`super::known`]);
 //!    - several behaviour changes together;
 //!    - the prevention of known bugs together with behaviour changes, because two bugs may violate the same correctness
@@ -24,12 +24,13 @@ use super::failure::NEVER_ENDS;
 use super::known::{KNOWN, Known};
 use super::scope::Scope;
 use crate::checkers::Violation;
-use crate::scenario::run::{Budget, Fork, Going, RunResult};
+use crate::scenario::run::{Budget, Fork, Going, Gone, Onlooker, RunResult};
 use crate::world::World;
+use kafka::ids::TopicPartition;
 use kafka::rules::offsets_of_members::OffsetsOfMembers;
-use kafka::rules::{Rule, Rules};
+use kafka::rules::{Rule, Rules, Subject};
 use kafka::time::{Micros, Time};
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -73,6 +74,8 @@ pub struct Search<'a> {
     /// The failure whose cause is being searched for, as the first violation of its correctness property in the run.
     /// `None` if the failure is of another kind than a property violation.
     violation: Option<Violation>,
+    /// If set, a violation in another partition does not count as a recurrence of the failure.
+    only_partition: Option<TopicPartition>,
     /// The progress of the failing run up to its failure. Each entry is a simulated time and the number of events
     /// handled by then. The list is used to find where a rerun with a candidate fix starts to differ.
     pub(super) schedule: Schedule,
@@ -85,6 +88,9 @@ pub struct Search<'a> {
     /// A cache of test results for candidate fixes. Each fix was tested by rerunning the failing scenario with
     /// different timing. The result is `None` if the reruns did not confirm the fix.
     tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
+    /// The number of events that reruns may still simulate. At 0 all further reruns are skipped, so the result of the
+    /// search must be discarded.
+    pub(super) events_left: Cell<u64>,
 }
 
 impl<'a> Search<'a> {
@@ -112,10 +118,12 @@ impl<'a> Search<'a> {
             budget,
             failed_at,
             violation,
+            only_partition: None,
             schedule,
             alike: OnceCell::new(),
             recurrences: RefCell::default(),
             tested: RefCell::default(),
+            events_left: Cell::new(u64::MAX),
         }
     }
 
@@ -145,6 +153,15 @@ impl<'a> Search<'a> {
         Some((self.judge)(&gone.result))
     }
 
+    /// Runs a test case, and counts its events. Returns `None` if the case is invalid or no events are left.
+    pub(super) fn rerun(&self, case: &Case, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
+        let left = Some(self.events_left.get()).filter(|left| *left > 0)?;
+        let before = going.from.map_or(0, |fork| fork.world.events());
+        let gone = case.go(Going { budget: self.budget, ..going }, onlooker)?;
+        self.events_left.set(left.saturating_sub(gone.result.world.events() - before));
+        Some(gone)
+    }
+
     /// Reruns a variant (`case`) of the failing scenario, and returns the names of the rerun's failures. `from`
     /// optionally gives a saved simulation state to start from, and a seed.
     ///
@@ -160,16 +177,19 @@ impl<'a> Search<'a> {
     ) -> Option<Vec<&'static str>> {
         let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
+        let is_wanted = |violation: &Violation| {
+            violation.property == wanted && self.only_partition.is_none_or(|only| only == violation.partition)
+        };
         let (mut known, mut failed, mut holds) = (0, false, false);
         let mut onlooker = |world: &World| {
             let violations = world.checks.violations();
-            failed = violations[known..].iter().any(|violation| violation.property == wanted);
+            failed = violations[known..].iter().any(is_wanted);
             known = violations.len();
             holds = world.now() > until;
             !failed && !holds
         };
         let (from, reseed) = from.unzip();
-        let gone = case.go(Going { budget: self.budget, from, reseed, ..Going::default() }, &mut onlooker)?;
+        let gone = self.rerun(case, Going { from, reseed, ..Going::default() }, &mut onlooker)?;
         Some(match (failed, holds) {
             (true, _) => vec![wanted],
             (false, true) => Vec::new(),
@@ -239,6 +259,20 @@ impl<'a> Search<'a> {
         self.support(cure).is_some()
     }
 
+    /// Confirms a fix for a bug that the failing run shows in the partition of its violation. Under other timing, a
+    /// second bug may violate the same property in another partition, which is no reason to reject the fix.
+    fn is_confirmed_in_partition(&self, cure: &FixingChanges) -> bool {
+        let search = Search {
+            only_partition: self.violation.as_ref().map(|violation| violation.partition),
+            events_left: self.events_left.clone(),
+            ..Search::new(self.base, self.left, self.judge, self.budget)
+        };
+        let is_confirmed = search.is_confirmed(cure);
+        self.events_left.set(search.events_left.get());
+        self.tested.borrow_mut().extend(search.tested.take());
+        is_confirmed
+    }
+
     /// Searches for the cause of a run's failure. Returns the changes to Kafka's behaviour with which the run no longer
     /// fails, or `None` if none were found.
     pub fn cure(&self) -> Option<FixingChanges> {
@@ -249,7 +283,9 @@ impl<'a> Search<'a> {
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
         let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
         self.by_kip_447(&changes)
-            .or_else(|| self.by_missed_tombstone(&known))
+            .or_else(|| self.by_flaw_with(Evidence::TombstoneMissed, &known))
+            .or_else(|| self.by_flaw_with(Evidence::TruncationUndone, &known))
+            .or_else(|| self.by_deleted_records(&changes, &known))
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
             .or_else(|| self.by_several_flaws(&changes, newest, known))
     }
@@ -347,16 +383,34 @@ impl<'a> Search<'a> {
         Some(self.with_deciding_rules(cure, changes))
     }
 
-    /// Checks whether a run fails because of a known Kafka bug: the log cleaner removed a tombstone or transaction
-    /// marker before a replica had copied it.
+    /// Checks whether a run fails because of the known Kafka bug with this evidence.
     ///
-    /// The search for the failure's cause checks for this bug before it tries the behaviour changes of later releases.
-    /// Otherwise a change that merely shifts when tombstones expire could be mistaken for the fix.
-    fn by_missed_tombstone(&self, known: &[&'static Known]) -> Option<FixingChanges> {
-        let flaw = known.iter().find(|known| known.evidence == Evidence::TombstoneMissed)?;
+    /// This is for bugs that another fix would hide: a change that shifts when tombstones expire hides a missed
+    /// tombstone, and flushing the page cache hides an unflushed truncation.
+    fn by_flaw_with(&self, evidence: Evidence, known: &[&'static Known]) -> Option<FixingChanges> {
+        let flaw = known.iter().find(|known| known.evidence == evidence)?;
         self.evidence(flaw)?;
         let cure = FixingChanges { known: vec![*flaw], ..FixingChanges::default() };
         (self.holds(&cure) && self.is_confirmed(&cure)).then_some(cure)
+    }
+
+    /// Checks whether a run fails because of a known Kafka bug that needs deleted records.
+    ///
+    /// A later change of the high watermark, the controller or the log cleaner can hide such a bug, by shifting a
+    /// deletion or an election. If the run shows the bug, only other changes are therefore preferred to it.
+    fn by_deleted_records(&self, changes: &[Change], known: &[&'static Known]) -> Option<FixingChanges> {
+        use Subject::{Committing, Compacting, Controlling};
+        let flaw = known.iter().find(|flaw| {
+            matches!(flaw.evidence, Evidence::RetriedBatchDeleted | Evidence::OffsetsReused)
+                && self.evidence(flaw).is_some()
+        })?;
+        let cure = FixingChanges { known: vec![*flaw], ..FixingChanges::default() };
+        if !self.holds(&cure) || !self.is_confirmed_in_partition(&cure) {
+            return None;
+        }
+        let mut changes = changes.to_vec();
+        changes.retain(|change| !matches!(change.subject(), Committing | Compacting | Controlling));
+        self.best(self.alone(&changes, &|cure| cure)).or(Some(cure))
     }
 
     /// Checks whether KIP-447 fixes a run in which a consume-transform-produce application commits the output for one

@@ -178,3 +178,12 @@ fn a_rule_that_only_changes_the_timing_is_no_cause() {
     assert!(said.contains("No cause was found. This may be a bug in Trial"), "{said}");
     assert!(!said.contains("KAFKA-14145") && !said.contains("Known flaw"), "{said}");
 }
+
+#[test]
+fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
+    let question = trial::explore::trial::Question::read("2.8", &[], "log", &[]).unwrap();
+    for (seed, flaw) in [(1514, "deleted-producer-state"), (4354, "reused-offsets")] {
+        let attribution = question.attributed_trial(seed).failure.unwrap().attribution.unwrap();
+        assert_eq!(attribution.causes(), [&Cause::Known(flaw)], "seed {seed}");
+    }
+}
