@@ -4,24 +4,21 @@
 //! Many waits end after a few protocol events, so that the next action falls between two steps of a protocol.
 
 use super::Part;
-use super::root::FIRST_CONSUMER;
 use super::run::{Run, Timed};
 use crate::explore::budget::{Budget, collect_damaged};
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::faults::{About, Drawing, PATIENCE};
 use crate::explore::profile::FaultKind;
 use crate::explore::settings::{broker, millis};
-use crate::explore::workload::{Planned, batch, produce};
+use crate::explore::workload::Planned;
 use crate::explore::{controllers, log, quorum};
 use crate::kernel::signals::Message;
 use crate::scenario::condition::{Condition, ControllerIs, LeaderIs};
 use crate::scenario::step::{
-    Between, Consume, Cut, DeleteRecords, Link, Messages, PowerOff, Produce, StartWord, Step, SurvivesWord,
-    When,
+    Between, Cut, DeleteRecords, Link, Messages, PowerOff, Step, SurvivesWord, When,
 };
-use crate::scenario::words::{Destination, Many, Partition, Role, Span, Table};
+use crate::scenario::words::{Many, Partition, Role, Span, Table};
 use crate::world::nodes::{Process, Status};
-use kafka::command::StartAt;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -54,6 +51,10 @@ pub(super) enum Action {
     DeleteRecords,
     /// A consumer starts again at the earliest offset.
     Rewind,
+    /// A consumer repeatedly looks up the latest offset, while the next actions run.
+    SeekToEnd,
+    /// Members of the group leave or change their subscriptions.
+    Resubscribe,
     /// Nothing happens before the wait.
     Wait,
 }
@@ -62,7 +63,7 @@ pub(super) enum Action {
 const DURATIONS: [u64; 6] = [5, 100, 600, 2_000, 5_000, 12_000];
 
 /// The steps of an action. `None` if the action is not possible in the current state.
-type Steps = Option<Vec<Planned>>;
+pub(super) type Steps = Option<Vec<Planned>>;
 
 impl Run<'_> {
     /// Chooses and starts action number `ordinal` of a trial, and then waits.
@@ -92,35 +93,28 @@ impl Run<'_> {
                 },
                 Action::DeleteRecords => self.delete_records(draw, self.partition(choice)),
                 Action::Rewind => Some(self.rewind_steps()),
+                Action::SeekToEnd => Some(self.seek_to_end(draw, self.partition(choice))),
+                Action::Resubscribe => self.resubscribe(draw),
                 Action::Wait => Some(Vec::new()),
             };
             if let Some(steps) = steps {
-                self.start(self.adapted(steps), choice.in_ten(4, 7));
+                self.start(self.adapted(steps), action != Action::SeekToEnd && choice.in_ten(4, 7));
                 break;
             }
         }
         self.wait(choice);
     }
 
-    /// Holds or drops a message that is about to be sent, and waits until it has been sent.
+    /// Holds or drops a message that is about to be sent, and waits until it has been sent. Sometimes the connection
+    /// then breaks, so that the request fails before its timeout.
     pub fn intercept_next(&mut self, message: Message, draws: &Draws) {
         let draw = Part::Steps.draw(draws, u32::MAX);
         let steps = self.intercept(message, draw);
         self.start(steps, draw.in_ten(9, 8));
         self.advance(self.now() + Micros(2), usize::MAX);
-    }
-
-    /// Writes a record to every partition, to detect a consumer or a replica that is stuck.
-    pub fn write_everywhere(&mut self, draw: Draw) {
-        let partitions = 0..self.root.shape.partitions.len();
-        let steps = partitions.flat_map(|partition| self.write(draw, partition)).collect();
-        self.start(steps, false);
-    }
-
-    /// Makes a consumer read all partitions again, to detect missing or changed records.
-    pub fn rewind(&mut self) {
-        if self.root.is_generated {
-            self.start(self.rewind_steps(), false);
+        if draw.one_in(10, 4) && self.injects(FaultKind::Reset) {
+            let between = [message.client, message.server].map(|node| self.role(node));
+            self.start(vec![at_once(Step::Reset(Between { between }))], false);
         }
     }
 
@@ -146,6 +140,8 @@ impl Run<'_> {
             (Action::DeleteRecords, only_if(root.allows(FaultKind::DeleteRecords), 3)),
             (Action::Rewind, only_if(root.is_generated, 1)),
             (Action::Wait, 4),
+            (Action::SeekToEnd, only_if(root.is_generated && root.shape.second_consumer, 4)),
+            (Action::Resubscribe, only_if(!root.shape.members.is_empty(), 6)),
         ];
         // Swarm testing: a run has mostly the same few kinds of action, which are chosen with its root. Some trials
         // choose anew.
@@ -196,60 +192,13 @@ impl Run<'_> {
     }
 
     /// Chooses a partition, as an index into the root's list.
-    fn partition(&self, draw: Draw) -> usize {
+    pub(super) fn partition(&self, draw: Draw) -> usize {
         let any = draw.up_to(6, self.root.shape.partitions.len() as u64 - 1) as usize;
         if draw.one_in(5, 8) { any } else { self.root.focus }
     }
 
     fn role(&self, node: NodeId) -> Role {
         Role::Node(self.world().nodes.name(node).to_owned())
-    }
-
-    fn write(&mut self, draw: Draw, partition: usize) -> Vec<Planned> {
-        // Most records come from one producer, so that its batches follow each other.
-        let producer = if draw.one_in(3, 2) { draw.up_to(0, 7) } else { self.root.swarm.up_to(0, 7) };
-        let mut step = produce(&self.root.shape, producer as usize, partition);
-        let value = self.new_name();
-        match draw.up_to(1, 5) {
-            0 => step.values = Some(batch(&value)),
-            1 => {
-                (step.values, step.every) = (Some(batch(&value)), Some(Span(millis(draw.of(2, &[20, 150])))))
-            }
-            _ => step.value = Some(value),
-        }
-        vec![at_once(Step::Produce(step))]
-    }
-
-    fn transact(&mut self, draw: Draw) -> Steps {
-        let shape = &self.root.shape;
-        let name =
-            if draw.in_ten(0, 8) { shape.transactional[0].clone() } else { draw.of(1, &shape.transactional) };
-        let by = || Many(vec![name.clone()]);
-        let last_call = self.done.iter().rev().map(|timed| &*timed.step).find(|step| {
-            matches!(step, Step::Init(own) | Step::Begin(own) | Step::Commit(own) | Step::Abort(own) if *own == by())
-        });
-        let (is_new, is_open) = (last_call.is_none(), matches!(last_call, Some(Step::Begin(_))));
-        let partition = self.partition(draw);
-        let send = Step::Produce(Produce {
-            to: Destination(shape.partitions[partition].0),
-            by: Some(name.clone()),
-            key: None,
-            value: Some(self.new_name()),
-            ..produce(shape, 0, partition)
-        });
-        // An application aborts after a commit that has thrown. After a successful commit, the abort has no effect.
-        let end = if draw.one_in(2, 3) {
-            vec![Step::Abort(by())]
-        } else {
-            vec![Step::Commit(by()), Step::Abort(by())]
-        };
-        let mut steps = Vec::from_iter(is_new.then(|| Step::Init(by())));
-        steps.extend((!is_open).then(|| Step::Begin(by())));
-        steps.extend((!is_open || draw.one_in(3, 5)).then_some(send));
-        if draw.in_ten(4, if is_open { 9 } else { 3 }) {
-            steps.extend(end);
-        }
-        Some(steps.into_iter().map(at_once).collect())
     }
 
     /// Moves the leadership of the root's partition or of a coordinator, without waiting for a session timeout.
@@ -318,7 +267,7 @@ impl Run<'_> {
     }
 
     /// Returns whether the profile allows a kind of fault, and if so counts it as injected.
-    fn injects(&mut self, kind: FaultKind) -> bool {
+    pub(super) fn injects(&mut self, kind: FaultKind) -> bool {
         let is_allowed = self.root.allows(kind);
         self.faults.extend(is_allowed.then_some(kind));
         is_allowed
@@ -489,21 +438,14 @@ impl Run<'_> {
         let delete = Step::DeleteRecords(DeleteRecords { of: Partition(of), before, refused: None });
         self.injects(FaultKind::DeleteRecords).then(|| vec![at_once(after(of, Micros::ZERO, vec![delete]))])
     }
-
-    fn rewind_steps(&self) -> Vec<Planned> {
-        let from = Many(self.root.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
-        // Without a start offset, the consumer follows its `auto.offset.reset`.
-        let start = (!self.root.resets_to_earliest).then_some(StartWord(StartAt::Earliest));
-        vec![at_once(Step::Consume(Consume { by: Some(FIRST_CONSUMER.to_owned()), from, start }))]
-    }
 }
 
-fn at_once(step: Step) -> Planned {
+pub(super) fn at_once(step: Step) -> Planned {
     (Micros::ZERO, step)
 }
 
 /// Chooses how long a fault lasts.
-fn duration(draw: Draw) -> Micros {
+pub(super) fn duration(draw: Draw) -> Micros {
     millis(draw.of(20, &DURATIONS))
 }
 

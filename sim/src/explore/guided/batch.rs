@@ -59,7 +59,7 @@ impl Batch {
         if stop() {
             return Vec::new();
         }
-        let root = Root::of(question, self.start.as_ref().map_or(self.numbers[0], |start| start.plan.seed));
+        let root = Root::of(question, self.root_seed(question));
         host(root.seed, || {
             let Some(mut run) = Run::boot(&root, question) else {
                 return self.numbers.iter().map(|number| failed_boot(question, &root, *number)).collect();
@@ -73,6 +73,21 @@ impl Batch {
             let numbers = self.numbers.iter().enumerate().take_while(|(index, _)| *index == 0 || !stop());
             numbers.map(|(index, number)| self.trial(question, run.clone(), *number, shared(index))).collect()
         })
+    }
+
+    /// Returns the seed of the batch's root. Half of the new batches take the smallest cluster of their trials' seeds,
+    /// because a small cluster runs faster and its faults are more likely to affect the same partition.
+    fn root_seed(&self, question: &Question) -> u64 {
+        let first = self.numbers[0];
+        match &self.start {
+            Some(start) => start.plan.seed,
+            None if question.ground.cluster.is_some() => first,
+            None if Part::Selection.draw(&Draws::new(first), 2).one_in(0, 2) => first,
+            None => {
+                let seeds = self.numbers.iter().copied().filter(|seed| !Root::keeps_script(question, *seed));
+                seeds.min_by_key(|seed| Root::size(question, *seed)).unwrap_or(first)
+            }
+        }
     }
 
     fn trial(&self, question: &Question, mut run: Run<'_>, number: u64, shared_events: u64) -> Trial {
@@ -89,7 +104,11 @@ impl Batch {
                 draw.between(1, 1, 12)
             }
             None if run.root.script.is_empty() => draw.between(1, 8, 24),
-            None => draw.between(1, 0, 3),
+            None => {
+                // Add a few actions at a random time of the blind plan.
+                run.advance(run.now() + Micros(draw.up_to(5, run.root.script_length.0 * 3 / 4)), usize::MAX);
+                draw.between(1, 0, 4)
+            }
         };
         for ordinal in 0..actions as u32 {
             if !run.has_failed() && run.now() < LAST_ACTION {

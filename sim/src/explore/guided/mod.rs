@@ -17,6 +17,7 @@
 //! a ticket or a known bug. Only [`triage`] uses the causes that the search itself has established.
 
 mod actions;
+mod applications;
 mod batch;
 mod corpus;
 mod replicas;

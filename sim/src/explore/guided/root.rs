@@ -1,20 +1,20 @@
 //! The start of a guided run: a cluster, and the steps that run whatever the search chooses.
 //!
-//! A root is derived from the blind plan of its seed. Most roots drop that plan's faults, because a run that has only
+//! A root is derived from the blind plan of its seed. Many roots drop that plan's faults, because a run that has only
 //! the search's own actions is shorter. They also vary further settings (swarm testing).
 
 use super::Part;
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::plan::{self, Drawn, Generation};
-use crate::explore::profile::{AnyProfile, FaultKind};
-use crate::explore::settings::{Shape, replace};
+use crate::explore::profile::{AnyProfile, FaultKind, Profile};
+use crate::explore::settings::{Shape, cluster_for, millis, replace};
 use crate::explore::trial::Question;
-use crate::explore::workload::Planned;
+use crate::explore::workload::{Planned, produce};
 use crate::explore::{controllers, load, log, quorum};
 use crate::scenario::cluster::{Cluster, Controllers, Network};
-use crate::scenario::step::Step;
+use crate::scenario::step::{AddedStep, Produce, Step};
 use crate::scenario::validate::ValidScenario;
-use crate::scenario::words::Setting;
+use crate::scenario::words::{Jump, Setting};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -31,6 +31,8 @@ pub(super) struct Root {
     /// The scenario that the run starts from. Its steps are not executed.
     pub ready: ValidScenario,
     pub shape: Shape,
+    /// The steps that run after start-up and before the first action, each with its time from the end of start-up.
+    pub warm_up: Vec<Planned>,
     /// The steps of the blind plan that the run executes, each with its time from the end of start-up.
     pub script: Vec<Planned>,
     /// The time, from the end of start-up, by which no step of `script` is waiting any more.
@@ -65,9 +67,8 @@ impl Root {
         let draws = Draws::new(seed);
         let draw = Part::Root.draw(&draws, 0);
         let may_exceed_guarantee = profile.base().beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
-        // The profiles `log` and `load`, and the user's own applications, need the steps of the blind plan.
-        let needs_script = !matches!(profile, AnyProfile::Basic(_)) || ground.with_applications().is_some();
-        let keeps_script = needs_script || draw.one_in(0, 10);
+        let keeps_script = Root::keeps_script(question, seed);
+        let mut warm_up = Vec::new();
         let (script, script_length) = timed(&scenario.steps[..if keeps_script { settles_at } else { 0 }]);
         let mut ending = scenario.steps[settles_at..].to_vec();
         if !keeps_script {
@@ -75,6 +76,9 @@ impl Root {
             if ground.is_drawn() {
                 let (draw, cluster) = (Part::Root.draw(&draws, 1), &mut scenario.cluster);
                 vary(draw, question, cluster, &mut shape, may_exceed_guarantee);
+                if draw.one_in(13, 3) {
+                    warm_up = age_group(cluster, &shape);
+                }
                 if quorum::has_quorum(cluster, era) && draw.in_ten(1, 6) {
                     // Use one KRaft controller, because most events of an idle cluster are between controllers.
                     // Replace the cleanup steps of the controllers to match.
@@ -98,6 +102,7 @@ impl Root {
             seed,
             focus: draw.up_to(2, shape.partitions.len() as u64 - 1) as usize,
             shape,
+            warm_up,
             script,
             script_length,
             script_faults,
@@ -111,6 +116,27 @@ impl Root {
             ready: ValidScenario::of(scenario, "root")
                 .unwrap_or_else(|problem| panic!("the root of seed {seed} must be valid: {problem}")),
         }
+    }
+
+    /// Returns whether all roots need the steps of their blind plans. That is so for the profiles `log` and `load`, and
+    /// for the user's own applications.
+    pub fn needs_script(question: &Question) -> bool {
+        !matches!(question.any_profile(), AnyProfile::Basic(_))
+            || question.ground.with_applications().is_some()
+    }
+
+    /// Returns whether the root of a seed runs the workload and the faults of its blind plan.
+    pub fn keeps_script(question: &Question, seed: u64) -> bool {
+        // Blind plans find the bugs of transactions sooner than the search's own actions do.
+        let share = if question.profile == Profile::Transactions { 7 } else { 3 };
+        Root::needs_script(question) || Part::Root.draw(&Draws::new(seed), 0).in_ten(0, share)
+    }
+
+    /// Returns the number of brokers, replicas and clients of a seed's cluster. The cost of a run grows with it.
+    pub fn size(question: &Question, seed: u64) -> usize {
+        let (cluster, shape) = cluster_for(&Draws::new(seed), &question.era, question.any_profile());
+        let replicas: usize = shape.partitions.iter().map(|(_, replicas)| replicas.len()).sum();
+        shape.brokers as usize + replicas + cluster.clients.0.len()
     }
 
     pub fn era(&self) -> &Era {
@@ -155,6 +181,10 @@ fn vary(
     if question.profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
         replace(&mut cluster.settings, "log.flush.offset.checkpoint.interval.ms", 1_000);
     }
+    if quorum::has_quorum(cluster, &question.era) && draw.in_ten(11, 8) {
+        // By default an idle controller appends two records per second, which every node fetches and applies.
+        replace(&mut cluster.settings, "metadata.max.idle.interval.ms", 0);
+    }
     if draw.one_in(3, 6) {
         replace(&mut cluster.settings, "unclean.leader.election.enable", true);
     }
@@ -171,6 +201,32 @@ fn vary(
         }
     }
     vary_clients(draw, &question.era, cluster, shape);
+}
+
+/// Prepares a consumer group that has run for longer than its offsets are retained, and has the default
+/// `auto.offset.reset`. Returns the steps in which the group commits an offset for each partition and the time passes.
+///
+/// Such a group skips records if it has no valid offset. The function therefore rules out two causes that every
+/// release allows: an unclean election, and a second topic, whose offsets expire while no member subscribes to it.
+fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
+    const RETENTION_MINUTES: i64 = 60;
+    let (has_joined, has_committed) = (millis(12_000), millis(19_000));
+    if shape.members.is_empty() || shape.members.iter().any(|(_, topics)| topics.0.len() > 1) {
+        return Vec::new();
+    }
+    cluster.network = Network::default();
+    replace(&mut cluster.settings, "unclean.leader.election.enable", false);
+    replace(&mut cluster.settings, "offsets.retention.minutes", RETENTION_MINUTES);
+    replace(&mut cluster.settings, "offsets.retention.check.interval.ms", 1_000);
+    for (name, spec) in &mut cluster.clients.0 {
+        if shape.members.iter().any(|(member, _)| member == name) {
+            replace(&mut spec.settings, RESET, "latest");
+        }
+    }
+    let record = |to| Produce { value: Some(format!("first{to}")), ..produce(shape, 0, to) };
+    let writes = (0..shape.partitions.len()).map(|to| (has_joined, Step::Produce(record(to))));
+    let age = AddedStep::Age(Jump { millis: 2 * RETENTION_MINUTES * 60_000 });
+    writes.chain([(has_committed, age.into())]).collect()
 }
 
 fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {

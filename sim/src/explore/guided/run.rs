@@ -84,9 +84,14 @@ pub(super) struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Starts the root's cluster. Returns `None` if it does not come up.
+    /// Starts the root's cluster, and runs its warm-up. Returns `None` if the cluster does not come up.
     pub fn boot(root: &'a Root, question: &'a Question) -> Option<Run<'a>> {
-        let stepper = Stepper::boot(&root.ready, root.seed, PATIENCE)?;
+        let mut stepper = Stepper::boot(&root.ready, root.seed, PATIENCE)?;
+        let booted = stepper.world().now();
+        for (after, step) in &root.warm_up {
+            stepper.wait(booted + *after, &mut |_, _| true);
+            stepper.execute(&Arc::new(step.clone()));
+        }
         let start = stepper.world().now();
         let timed = |(after, step): &Planned| Timed {
             at: start + *after,

@@ -4,6 +4,7 @@
 use super::Part;
 use super::batch::{Batch, Candidate, Trial};
 use super::corpus::Corpus;
+use super::root::Root;
 use super::states::Area;
 use super::triage::{Triage, analyse, rerun};
 use crate::explore::draw::Draws;
@@ -18,7 +19,10 @@ use std::collections::BTreeMap;
 const BATCH: u64 = 4;
 
 /// How many batches in ten start from a new cluster. With only two, short searches found fewer bugs.
-const NEW_IN_TEN: u64 = 6;
+const NEW_IN_TEN: u64 = 7;
+
+/// How many batches in ten start from a new cluster if each such batch is a single trial of a blind plan.
+const NEW_SCRIPTS_IN_TEN: u64 = 9;
 
 /// The limits on the number of batches in a round. Early rounds are small, because each one changes the corpus a lot.
 const ROUND: (u64, u64) = (8, 128);
@@ -34,8 +38,8 @@ pub(crate) struct GuidedSearch<'a> {
     numbering: (u64, parts::Part),
     pub(super) corpus: Corpus,
     triage: Triage,
-    /// For each property, the shortest failure that the established causes do not explain and that was not analysed,
-    /// with the number of its trial.
+    /// For each property, the shortest failure whose analysis was abandoned, or was skipped although the established
+    /// causes do not explain it. Each has the number of its trial.
     not_analysed: BTreeMap<&'static str, (u64, Candidate)>,
     /// The number of trials that have been given a number. A search that is stopped does not run the last ones.
     trials: u64,
@@ -141,9 +145,12 @@ impl<'a> GuidedSearch<'a> {
             let number = |index: u64| first.wrapping_add(part.in_whole(index));
             let draws = Draws::new(number(self.trials));
             let draw = Part::Selection.draw(&draws, 0);
-            let area = (!draw.in_ten(0, NEW_IN_TEN)).then(|| draw.weighed(1, &areas(self.question.profile)));
+            let new_in_ten = if Root::needs_script(self.question) { NEW_SCRIPTS_IN_TEN } else { NEW_IN_TEN };
+            let area = (!draw.in_ten(0, new_in_ten)).then(|| draw.weighed(1, &areas(self.question.profile)));
             let start = area.and_then(|area| self.corpus.choose(area, Part::Selection.draw(&draws, 1)));
-            let size = BATCH.min(end - self.trials);
+            // Several trials of one blind plan would differ too little.
+            let is_scripted = start.is_none() && Root::keeps_script(self.question, number(self.trials));
+            let size = if is_scripted { 1 } else { BATCH.min(end - self.trials) };
             start.iter().for_each(|start| self.corpus.count_continued(start, size as u32));
             batches.push(Batch { start, numbers: (self.trials..self.trials + size).map(number).collect() });
             self.trials += size;
@@ -163,7 +170,7 @@ impl<'a> GuidedSearch<'a> {
             Some((index, *trial.outcome.fails_by.first()?, trial.failure.as_ref()?))
         });
         let failures: Vec<_> =
-            failures.filter(|(.., candidate)| triage.is_worth_a_rerun(candidate)).collect();
+            failures.filter(|(.., candidate)| triage.is_worth_a_rerun(candidate, self.events)).collect();
         let unexplained = executor
             .all(failures.len(), &|index| !stop() && triage.is_unexplained(question, failures[index].2));
         let mut failures: Vec<_> = failures.into_iter().zip(unexplained).collect();
@@ -178,11 +185,16 @@ impl<'a> GuidedSearch<'a> {
                 skipped.push((index, property));
             }
         }
-        let outcomes = executor.all(selected.len(), &|index| analyse(question, selected[index].0.2));
+        let limit = triage.analysis_limit(self.events, self.trials, selected.len());
+        let outcomes = executor.all(selected.len(), &|index| analyse(question, selected[index].0.2, limit));
         let selected: Vec<_> =
             selected.into_iter().map(|((index, property, _), was)| (index, property, was)).collect();
-        for ((index, property, was_unexplained), outcome) in selected.into_iter().zip(outcomes) {
-            triage.learn(property, was_unexplained, &outcome);
+        for ((index, property, was_unexplained), (outcome, cost)) in selected.into_iter().zip(outcomes) {
+            triage.learn(property, was_unexplained, &outcome, cost);
+            if outcome.failure.as_ref().is_some_and(|failure| failure.attribution.is_none()) {
+                skipped.push((index, property));
+                continue;
+            }
             let Outcome { seed, events, .. } = trials[index].outcome;
             trials[index].outcome = Outcome { seed, events, ..outcome };
         }
@@ -195,13 +207,15 @@ impl<'a> GuidedSearch<'a> {
         }
     }
 
-    /// Returns failures that were not analysed, although they also occur with the fixes for all established causes.
-    /// There is at most one for each property.
+    /// Returns failures that were not analysed, although they also occur with the fixes for all established causes, or
+    /// no failure of their property was analysed. There is at most one for each property.
     pub fn unexplained_failures(&self) -> Vec<Outcome> {
-        let failures = self.not_analysed.values();
-        let failures = failures.filter(|(_, candidate)| self.triage.is_unexplained(self.question, candidate));
+        let failures = self.not_analysed.iter();
+        let failures = failures.filter(|(property, (_, candidate))| {
+            !self.triage.has_analysed(property) || self.triage.is_unexplained(self.question, candidate)
+        });
         failures
-            .map(|(number, candidate)| Outcome { seed: *number, ..rerun(self.question, candidate) })
+            .map(|(_, (number, candidate))| Outcome { seed: *number, ..rerun(self.question, candidate) })
             .collect()
     }
 

@@ -79,6 +79,8 @@ pub(super) struct Observer {
     /// The latest event of each node, group and transactional id.
     last_events: BTreeMap<u64, u64>,
     replicas: BTreeMap<(TopicPartition, NodeId), ReplicaState>,
+    /// Whether all of `replicas` has been updated in the current simulation event, which can have hundreds of notes.
+    has_seen_all_replicas: bool,
 }
 
 /// Returns a hash of a list of facts.
@@ -118,6 +120,7 @@ impl Observer {
     /// Takes the signals of one simulation event.
     pub fn on_signals(&mut self, world: &World, signals: &[Signal]) {
         self.moves.look(world);
+        self.has_seen_all_replicas = false;
         let mut latest_event = 0;
         for signal in signals {
             match signal {
@@ -192,7 +195,8 @@ impl Observer {
                 }
             }
         }
-        if area == Area::Control && !matches!(note, Note::ZooKeeper(_)) {
+        if area == Area::Control && !matches!(note, Note::ZooKeeper(_)) && !self.has_seen_all_replicas {
+            self.has_seen_all_replicas = true;
             // The controller's decisions and a broker's start change how replicas relate to the metadata.
             world.checks.history.partitions().for_each(|partition| self.look_at_replicas(world, partition));
         }

@@ -1,5 +1,6 @@
 //! Tests of the guided search: its runs can be repeated, its memory is bounded, and it finds planted bugs.
 
+use super::batch::Batch;
 use super::corpus::{Corpus, MOST_STARTS};
 use super::root::Root;
 use super::run::{Plan, Run};
@@ -17,7 +18,7 @@ use crate::scenario::validate::validate;
 use crate::scenario::write::write;
 use crate::why::crew::Alone;
 use kafka::ids::NodeId;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -49,7 +50,10 @@ fn the_file_of_a_continued_run_repeats_that_run_exactly() {
         let mut second = start;
         second.observer.start();
         second.repeat(&plan, moment);
-        assert!(second.observer.stop().contains_key(state), "{case}");
+        // A step can cause the state, and the steps of that moment run only when time advances.
+        let mut after_steps = second.clone();
+        after_steps.advance(moment.at + Micros(1), usize::MAX);
+        assert!(after_steps.observer.stop().contains_key(state), "{case}");
 
         let mut third = second.clone();
         third.branch(moment.at, super::Part::Trial.draw(&Draws::new(seed), 0));
@@ -100,4 +104,20 @@ fn a_consumer_that_starts_one_offset_late_is_found() {
     let first =
         first_violation("lists-late-start", "elections", "start-is-told", 300).expect("a trial fails");
     assert_eq!(first_violation("none", "elections", "start-is-told", first), None);
+}
+
+#[test]
+fn an_aged_group_loses_its_offsets_only_in_an_old_release() {
+    let failures = |era| {
+        let question =
+            Question::read(era, &[], "groups", &["at-least-once".to_owned()]).expect("the names exist");
+        let aged = (1..).filter(|seed| !Root::of(&question, *seed).warm_up.is_empty());
+        let batches = aged.take(40).map(|seed| Batch { start: None, numbers: vec![seed] });
+        batches
+            .flat_map(|batch| batch.run(&question, &|| false))
+            .filter(|trial| trial.outcome.fails())
+            .count()
+    };
+    assert!(failures("2.0") > 0);
+    assert_eq!(failures("3.9"), 0);
 }

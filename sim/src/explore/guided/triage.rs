@@ -1,11 +1,14 @@
 //! Decides which failures of a guided search are analysed. A search that stays near a bug fails often, and finding the
 //! cause of one failure takes as long as about a hundred trials.
 //!
-//! 1. A failure is looked at if it is the 1st, 2nd, 4th, 8th, … with its signature.
+//! 1. A failure is looked at if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
+//!    twentieth of the search.
 //! 2. It is rerun once with the fixes for all causes that the search has established. If it still fails, it probably
 //!    has a new cause, and is analysed at once. After an analysis that finds nothing new, twice as many such failures
 //!    of that property are needed.
-//! 3. Other failures are analysed while the analyses have taken less than a fifth of the search.
+//! 3. Other failures are analysed while steps 2 and 3 have taken less than a tenth of the search.
+//! 4. A few analyses take twenty times as long as most. An analysis that exceeds its usual cost is abandoned when steps
+//!    2 and 3 reach a fifth of the search. Its failure then counts as not analysed.
 //!
 //! The decisions depend on counts of events, never on the clock, so they are the same on every machine.
 
@@ -16,13 +19,16 @@ use crate::scenario::run::{RunResult, seed_of};
 use crate::scenario::validate::ValidScenario;
 use crate::scenario::write::write;
 use crate::why::case::Case;
-use crate::why::causes::causes;
+use crate::why::causes::causes_within;
 use crate::why::cure::Cause;
 use crate::why::known::Known;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The estimated cost of an analysis, as a multiple of the events of the failing run.
 const RERUNS_PER_ANALYSIS: u64 = 80;
+
+/// The cost up to which an analysis is never abandoned, as a multiple of the events of an average trial.
+const TRIALS_PER_ANALYSIS: u64 = 200;
 
 /// The maximum number of signatures that are counted. When it is reached, the counts start again.
 const MOST_SIGNATURES: usize = 100_000;
@@ -32,12 +38,16 @@ const MOST_SIGNATURES: usize = 100_000;
 pub(super) struct Triage {
     /// The causes that have been established.
     causes: BTreeSet<Cause>,
+    /// The properties for which an analysis was completed.
+    analysed: BTreeSet<&'static str>,
     /// The number of failures with each signature.
     signatures: BTreeMap<u64, u64>,
     /// For each property, the failures that the established causes do not explain.
     unexplained: BTreeMap<&'static str, Backoff>,
-    /// The estimated number of events of all reruns.
-    events: u64,
+    /// The estimated number of events of the reruns with the established fixes.
+    rerun_events: u64,
+    /// The number of events of the analyses.
+    analysis_events: u64,
 }
 
 #[derive(Default)]
@@ -50,14 +60,15 @@ struct Backoff {
 
 impl Triage {
     /// Counts a failure, and returns whether it should be rerun with the established fixes.
-    pub fn is_worth_a_rerun(&mut self, candidate: &Candidate) -> bool {
+    pub fn is_worth_a_rerun(&mut self, candidate: &Candidate, search_events: u64) -> bool {
         if self.signatures.len() == MOST_SIGNATURES {
             self.signatures.clear();
         }
         let count = self.signatures.entry(candidate.signature).or_default();
         *count += 1;
-        self.events += if count.is_power_of_two() { candidate.events } else { 0 };
-        count.is_power_of_two()
+        let is_worth = count.is_power_of_two() || self.rerun_events * 20 <= search_events;
+        self.rerun_events += if is_worth { candidate.events } else { 0 };
+        is_worth
     }
 
     /// Returns whether a failure also occurs with the fixes for all established causes.
@@ -73,6 +84,11 @@ impl Triage {
         fixed == original || fails(fixed).is_none_or(|failures| !failures.is_empty())
     }
 
+    /// Returns whether an analysis of a failure of `property` was completed.
+    pub fn has_analysed(&self, property: &str) -> bool {
+        self.analysed.contains(property)
+    }
+
     /// Decides whether to analyse a failure of `property`, after the trials have simulated `search_events` events.
     pub fn should_analyse(
         &mut self,
@@ -85,14 +101,24 @@ impl Triage {
         let is_urgent = is_new_property || is_unexplained && backoff.to_skip == 0;
         backoff.to_skip = backoff.to_skip.saturating_sub(u64::from(is_unexplained));
         let cost = RERUNS_PER_ANALYSIS * candidate.events;
-        let should = is_urgent || (self.events + cost) * 4 <= search_events;
-        self.events += if should { cost } else { 0 };
-        should
+        is_urgent || (self.rerun_events + self.analysis_events + cost) * 9 <= search_events
     }
 
-    /// Takes the result of an analysis.
-    pub fn learn(&mut self, property: &'static str, was_unexplained: bool, outcome: &Outcome) {
+    /// Returns the number of events after which each of a round's `analyses` is abandoned. There is no limit in the
+    /// first round that has any.
+    pub fn analysis_limit(&self, search_events: u64, trials: u64, analyses: usize) -> u64 {
+        if self.analysis_events == 0 {
+            return u64::MAX;
+        }
+        let unused_share = (search_events / 4).saturating_sub(self.rerun_events + self.analysis_events);
+        (unused_share / analyses.max(1) as u64).max(TRIALS_PER_ANALYSIS * search_events / trials.max(1))
+    }
+
+    /// Takes the result of an analysis, and the number of its events.
+    pub fn learn(&mut self, property: &'static str, was_unexplained: bool, outcome: &Outcome, events: u64) {
+        self.analysis_events += events;
         let attribution = outcome.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
+        self.analysed.extend(attribution.map(|_| property));
         let known = self.causes.len();
         self.causes.extend(attribution.iter().flat_map(|attribution| attribution.causes()).cloned());
         let backoff = self.unexplained.entry(property).or_default();
@@ -119,12 +145,13 @@ pub(super) fn rerun(question: &Question, candidate: &Candidate) -> Outcome {
     outcome
 }
 
-/// Runs the scenario of a failure from the start, and finds its causes. Returns the outcome of that run.
-pub(super) fn analyse(question: &Question, candidate: &Candidate) -> Outcome {
-    let mut outcome = rerun(question, candidate);
+/// Runs the scenario of a failure from the start, and looks for its causes for at most `limit` events. Returns the
+/// outcome of that run, and the number of events of the analysis.
+pub(super) fn analyse(question: &Question, candidate: &Candidate, limit: u64) -> (Outcome, u64) {
+    let (mut outcome, mut left) = (rerun(question, candidate), limit);
     if let Some(failure) = &mut outcome.failure {
         let judge = |result: &RunResult| question.fails_by(result);
-        failure.attribution = Some(causes(&case(question, candidate), &outcome.fails_by, &judge));
+        failure.attribution = causes_within(&case(question, candidate), &outcome.fails_by, &judge, &mut left);
     }
-    outcome
+    (outcome, limit - left)
 }

@@ -60,7 +60,7 @@ pub(super) fn is_internal(topic: &str) -> bool {
 }
 
 /// Returns whether a topic of `cluster` is compacted when the run starts.
-fn is_compacted(cluster: &Cluster, spec: &TopicSpec) -> bool {
+pub(super) fn is_compacted(cluster: &Cluster, spec: &TopicSpec) -> bool {
     let policy = spec.settings.get("cleanup.policy").or(cluster.settings.get("log.cleanup.policy"));
     policy.is_some_and(|Setting(policy)| policy.contains("compact"))
 }
