@@ -154,7 +154,7 @@ impl DataPlane {
     /// Handles Produce. A transaction's first records for a partition are verified before they are appended.
     pub(super) fn on_produce(&mut self, context: RequestContext, request: ProduceRequest, env: &mut Env<'_>) {
         let RequestContext { reply_to, from, version } = context;
-        let invalid = self.invalid_partitions(&request, version);
+        let mut invalid = self.invalid_partitions(&request, version);
         let Some(id) = request.transactional_id.clone() else {
             return self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env);
         };
@@ -177,6 +177,14 @@ impl DataPlane {
             .filter(|_| !partitions.is_empty() && asks && (adds || self.config.transactions.verifies))
         {
             Some(producer) => {
+                // Reject the partitions that this broker does not lead (`Partition.maybeStartTransactionVerification`).
+                // An election during the verification must not let the broker append their unverified records.
+                for (partition, _) in &request.partitions {
+                    if !self.replicas.partition(*partition).is_some_and(|replica| replica.is_leader()) {
+                        let unknown = self.replicas.check_exists(*partition).err();
+                        invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower)));
+                    }
+                }
                 let held = HeldRequest::Produce { reply_to, from, version, request, invalid };
                 self.verify(held, id, producer, partitions, adds, env);
             }

@@ -4,6 +4,7 @@
 //! The correctness checkers, reports, statistics and scenario conditions use this module.
 
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
+use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::metadata::image::{Change, MetadataImage};
 use kafka::quorum::QuorumController;
 use kafka::raft::client::RaftClient;
@@ -28,6 +29,10 @@ pub trait ControlPlane {
     /// Returns the replicas that a reassignment is removing from a partition. The list is empty until all target
     /// replicas of the reassignment are in sync.
     fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId>;
+    /// Returns whether the KRaft metadata marks a partition's leader as recovering from an unclean election (KIP-704).
+    fn is_recovering(&self, _: TopicPartition) -> bool {
+        false
+    }
     /// Returns the eligible leader replicas (KIP-966), which may become leader although they are not in the ISR.
     fn eligible(&self, _: TopicPartition) -> &[BrokerId] {
         &[]
@@ -155,6 +160,7 @@ struct Partition {
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
     elr: Vec<BrokerId>,
+    recovery: LeaderRecoveryState,
 }
 
 impl Agreed {
@@ -265,7 +271,7 @@ impl Agreed {
             let state = PartitionState { leader, leader_epoch, isr, controller_epoch };
             let (replicas, adding) = (now.replicas.clone(), now.adding.clone());
             let (removing, elr) = (now.removing.clone(), now.elr.clone());
-            Partition { state, version, replicas, adding, removing, elr }
+            Partition { state, version, replicas, adding, removing, elr, recovery: now.recovery }
         });
         let [old_replicas, new_replicas] = [&before, &now].map(|one| one.as_ref().map(|one| &one.replicas));
         self.assignments_version += u64::from(old_replicas != new_replicas);
@@ -292,6 +298,9 @@ impl ControlPlane for Agreed {
         // With KRaft, a replica is never waiting to be removed at the end of a reassignment. A single metadata record
         // both completes the reassignment and removes the old replicas.
         Vec::new()
+    }
+    fn is_recovering(&self, partition: TopicPartition) -> bool {
+        self.partitions.get(&partition).is_some_and(|known| known.recovery == LeaderRecoveryState::Recovering)
     }
     fn eligible(&self, partition: TopicPartition) -> &[BrokerId] {
         self.partitions.get(&partition).map_or(&[], |known| &known.elr)

@@ -520,3 +520,61 @@ fn a_topic_whose_deletion_waits_for_an_offline_replica_needs_no_leader() {
         "verdicts": { "2.8.1": "holds", "3.9": "holds" } }"#;
     assert_eq!(violations(text), Vec::<String>::new());
 }
+
+#[test]
+fn a_power_failure_may_restore_a_segment_that_delete_records_has_removed() {
+    let text = r#"{ "title": "A power failure restores a deleted segment",
+        "verdicts": { "4.4": { "loses": ["m3"], "by": "power-loss" } },
+        "cluster": { "brokers": 1, "disks": { "journal": "strict" },
+        "settings": { "log.initial.task.delay.ms": 1000, "log.retention.check.interval.ms": 1000 },
+        "topics": { "t": { "assignment": [[0]], "segment.ms": 100 } } },
+        "steps": [{ "produce": { "to": "t-0", "values": ["m1", "m2", "m3"], "every": "200ms" } },
+        { "run_for": "1s" }, { "delete_records": { "of": "t-0", "before": 1 } }, { "run_for": "4s" },
+        { "power_off": "broker-0" }, { "restart": "broker-0" }, { "run_for": "1s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn an_election_that_is_committed_together_with_an_isr_shrink_can_be_unclean() {
+    let text = r#"{ "title": "An ISR shrink and an unclean election in one commit",
+        "verdicts": { "4.4": { "loses": ["m1"], "by": "unclean-election" } },
+        "cluster": { "brokers": 2, "controllers": 1, "settings": { "replica.lag.time.max.ms": 1500 },
+        "topics": { "t": { "assignment": [[0, 1]], "unclean.leader.election.enable": true } } },
+        "steps": [{ "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0" } },
+        { "hold": { "api": "AlterPartition", "as": "shrink" } }, { "run_for": "1s" },
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "3s" },
+        { "hold": { "api": "Fetch", "from": "broker-0", "to": "controller-101", "response": true } },
+        { "release": "shrink" }, { "run_for": "5ms" }, { "fence": "broker-0" }, { "run_for": "1s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn a_delayed_fetch_request_does_not_show_that_a_follower_lagged_earlier() {
+    let text = r#"{ "title": "A late fetch request", "verdicts": { "4.4": "holds" },
+        "cluster": { "brokers": 2, "settings": { "replica.lag.time.max.ms": 1500, "request.timeout.ms": 1500,
+        "max.incremental.fetch.session.cache.slots": 0 }, "topics": { "t": { "assignment": [[0, 1]] } } },
+        "steps": [{ "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0", "count": 1, "as": "late" } },
+        { "run_for": "5s" }, { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "5s" },
+        { "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0" } }, { "run_for": "600ms" },
+        { "release": "late" }, { "produce": { "to": "t-0", "value": "m2" } }, { "run_for": "1s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn a_broker_that_is_elected_during_a_verification_appends_no_unverified_records() {
+    let text = r#"{ "title": "An election during a verification", "verdicts": { "4.4": "holds" },
+        "cluster": { "brokers": 2, "clients": { "producer-1": { "transactional.id": "a" } },
+        "topics": { "t": { "assignment": [[0, 1], [0, 1]] },
+        "__transaction_state": { "assignment": [[1]], "min.insync.replicas": 1 } } },
+        "in_force": ["stable-offset-arrives"],
+        "steps": [{ "init": "producer-1" }, { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
+        { "hold": { "api": "Produce", "as": "produce" } }, { "hold": { "api": "AddPartitionsToTxn" } },
+        { "begin": "producer-1" }, { "produce": { "to": "t-0", "value": "a" } },
+        { "produce": { "to": "t-1", "value": "b" } }, { "run_for": "1s" },
+        { "reassign": { "t-1": [1, 0] } }, { "run_for": "1s" }, { "elect_preferred": "t-1" }, { "run_for": "1s" },
+        { "release": "produce" },
+        { "reassign": { "t-1": [0, 1] } }, { "run_for": "1s" }, { "elect_preferred": "t-1" }, { "run_for": "1s" },
+        { "release": "all" }, { "run_until": { "acked": ["a", "b"] } },
+        { "commit": "producer-1" }, { "run_for": "70s" }] }"#;
+    assert_eq!(violations(text), [""; 0]);
+}

@@ -250,10 +250,13 @@ impl History {
                 newest_controller,
                 entered: entered(old.map_or(&[], |old| &old.isr), &state.isr),
             };
+            // A KRaft controller can commit an ISR shrink and an unclean election together. The last observed ISR then
+            // still contains the new leader, so the leader recovery state is needed to detect the unclean election.
             let clean = old.is_none_or(|old| {
                 state.leader == BrokerId::NONE
                     || state.leader == old.leader
                     || old.isr.contains(&state.leader)
+                        && (old.isr.len() == 1 || !agreed.is_recovering(partition))
             });
             // Data loss after an unclean election is expected only if the operator allowed such elections.
             let declared =

@@ -92,6 +92,15 @@ impl Seen {
                 .extend(self.batches.iter().take(front).filter(|batch| batch.last_offset >= start).copied());
             self.batches.drop_front(front);
         }
+        // A power failure can restore deleted segments. Add their batches to the start of the copy, so that each batch
+        // has the same index in the copy and in the actual log.
+        if let Some(old) = self.batches.get(0)
+            && first.is_some_and(|first| first < old.base_offset)
+            && let Some(restored) = now.iter().position(|batch| batch == old)
+        {
+            let batches: Log = now[..restored].iter().chain(self.batches.iter()).copied().collect();
+            self.batches = batches;
+        }
         let mut kept = self.batches.len().min(now.len());
         while kept > 0 && self.batches.get(kept - 1) != Some(&now[kept - 1]) {
             kept -= 1;

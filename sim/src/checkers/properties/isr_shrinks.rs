@@ -42,6 +42,9 @@ pub struct Behind {
     /// The leader's log end offset at the time `since`. The follower must reach this offset to stay in the ISR.
     end: Offset,
     since: Time,
+    /// Whether the follower had already reached `end` at the time `since`. A delayed Fetch request can later lower the
+    /// log end offset that the leader stores for the follower.
+    reached: bool,
 }
 
 /// The nodes whose wall clock was changed.
@@ -68,12 +71,15 @@ pub(in crate::checkers) fn on_change(
             || (behind.life, behind.epoch) == (life, epoch) && view.isr.contains(&behind.member)
     });
     for remote in view.followers.iter().filter(|remote| view.isr.contains(&remote.broker)) {
-        let now = Behind { leader, member: remote.broker, life, epoch, end, since: context.at };
+        let reached = remote.log_end >= end;
+        let now = Behind { leader, member: remote.broker, life, epoch, end, since: context.at, reached };
         let known =
             ghost.behind.iter().position(|behind| (behind.leader, behind.member) == (leader, remote.broker));
         match known {
             None => ghost.behind.push(now),
-            Some(index) if remote.log_end >= ghost.behind[index].end => ghost.behind[index] = now,
+            Some(index) if ghost.behind[index].reached || remote.log_end >= ghost.behind[index].end => {
+                ghost.behind[index] = now;
+            }
             Some(index) if looked > ghost.behind[index].since + allowed(most) => {
                 let since = std::mem::replace(&mut ghost.behind[index], now).since;
                 report(remote.broker, leader, (since, looked), ghost, context);
