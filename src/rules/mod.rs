@@ -531,6 +531,7 @@ rules! {
     heartbeat_retry: quorum::heartbeat_retry::HeartbeatRetry,
     lost_heartbeat: quorum::lost_heartbeat::LostHeartbeat,
     stale_brokers: quorum::stale_brokers::StaleBrokers,
+    stale_fetch_epoch: quorum::stale_fetch_epoch::StaleFetchEpoch,
     former_life: quorum::former_life::FormerLife,
     last_known_leader: quorum::last_known_leader::LastKnownLeader,
     unclean_election: quorum::unclean_election::UncleanElection,

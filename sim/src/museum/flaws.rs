@@ -59,7 +59,7 @@ const NEEDS_LOG_PROFILE: &str = "To trigger the bug, a scenario needs retention,
      directories. The random scenarios of `trial museum` use none of these, but those of \
      `trial explore --profile log` do.";
 
-/// All Kafka bugs in the catalogue, in the order in which `trial course` lists their example scenarios.
+/// All Kafka bugs in the catalogue. New bugs are appended, because `tools/time-to-find.py` groups bugs by position.
 pub const FLAWS: &[Flaw] = &[
     flaw!("truncation/high-watermark", Rule("truncation", "to-epoch-end")),
     flaw!("truncation/two-quick-elections", Rule("truncation", "to-common-epoch")),
@@ -229,6 +229,7 @@ pub const FLAWS: &[Flaw] = &[
         Rule("marker-memory", "time"),
         "To trigger the bug, a record must arrive ten minutes late. No generated scenario delays a message that long."
     ),
+    flaw!("quorum/fetch-from-before-restart", Rule("stale-fetch-epoch", "rejected")),
 ];
 
 impl Flaw {

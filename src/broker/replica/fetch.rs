@@ -43,6 +43,7 @@ use crate::broker::replica::positions::PositionUpdate;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::broker::replica::throttle::Throttling;
+use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::node::{Env, ReplyTo};
@@ -123,6 +124,9 @@ impl ReplicaManager {
             && !self.fetch_sessions.may_defer(follower, fetch.context, env.wall)
         {
             self.apply_deferred_fetch_times();
+        }
+        if self.has_stale_broker_epoch(&fetch, env) {
+            return self.reject_stale_fetch(&fetch, env);
         }
         if self.is_idle(&fetch, env) {
             return self.fetch_unchanged(fetch, env);
@@ -222,6 +226,31 @@ impl ReplicaManager {
         let response = self.read(fetch, &checked, env);
         checked.clear();
         self.read_buffers.push(checked);
+        self.respond(fetch, response, env);
+    }
+
+    /// Returns whether the leader rejects a Fetch request because the follower has registered again since it sent the
+    /// request (rule `stale-fetch-epoch`).
+    fn has_stale_broker_epoch(&self, fetch: &DelayedFetch, env: &mut Env<'_>) -> bool {
+        let Some((follower, sent)) = fetch.follower().zip(fetch.request.replica_epoch) else { return false };
+        let Some(&registered) = self.broker_epochs.get(&follower) else { return false };
+        env.decide(self.era.rules.stale_fetch_epoch, |rule| {
+            rule.rejects(sent, registered) && self.metadata.live_broker(follower).is_some()
+        })
+    }
+
+    /// Responds to a Fetch request with a stale broker epoch. Kafka checks that epoch last, so any other error and a
+    /// diverging epoch take precedence.
+    fn reject_stale_fetch(&mut self, fetch: &DelayedFetch, env: &mut Env<'_>) {
+        let reject = |index| match self.check_partition(fetch, None, index) {
+            CheckedPartition { state: Ok(state), .. } if state.diverging.is_none() => {
+                CheckedPartition { index, state: Err(KafkaError::NotLeaderOrFollower) }
+            }
+            checked => checked,
+        };
+        let checked: Vec<_> = (0..fetch.requested.partitions.len()).map(reject).collect();
+        self.fetch_sessions.update_idle(fetch.context, &checked);
+        let response = self.read(fetch, &checked, env);
         self.respond(fetch, response, env);
     }
 

@@ -33,6 +33,7 @@ pub mod reassignment_end;
 pub mod shutdown_offset;
 pub mod snapshot_flush;
 pub mod stale_brokers;
+pub mod stale_fetch_epoch;
 pub mod starting_broker;
 pub mod stopping_leader;
 pub mod stray_replicas;
@@ -55,6 +56,7 @@ pub fn names() -> Vec<&'static str> {
         valid_session::ValidSession::NAME,
         heartbeat_retry::HeartbeatRetry::NAME,
         stale_brokers::StaleBrokers::NAME,
+        stale_fetch_epoch::StaleFetchEpoch::NAME,
         former_life::FormerLife::NAME,
         last_known_leader::LastKnownLeader::NAME,
         unclean_election::UncleanElection::NAME,

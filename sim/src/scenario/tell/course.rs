@@ -100,6 +100,7 @@ const CHAPTERS: &[Chapter] = &[
             "leader-registers-before-fencing",
             "last-leader-loses-records",
             "empty-disk-in-the-isr",
+            "fetch-from-before-restart",
             "stale-fetch-response",
             "controller-fetches-snapshot",
             "unflushed-metadata-snapshot",
