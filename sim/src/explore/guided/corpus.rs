@@ -1,17 +1,20 @@
 //! The corpus: every abstract state that the search has reached, with one run that reaches it.
 //!
-//! The search prefers states that few trials have reached and that it has rarely continued from. The number of states
-//! is limited, so memory is bounded however long the search runs.
+//! The search prefers states that few trials have reached and that it has rarely continued from. The numbers of states
+//! and of runs are limited, so memory is bounded however long the search runs.
 
 use super::run::Plan;
 use super::states::{Area, Moment};
 use crate::explore::draw::Draw;
 use crate::kernel::entropy::mix;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The maximum number of states that keep a run. Beyond it, the most common states lose theirs.
 pub(super) const MOST_STARTS: usize = 20_000;
+
+/// The maximum number of different runs that are kept. Runs take most of the memory of a search.
+pub(super) const MOST_PLANS: usize = 4_000;
 
 /// The maximum number of states that are counted. Further states are ignored.
 const MOST_STATES: usize = 1_000_000;
@@ -68,11 +71,21 @@ impl Corpus {
         &self.counts
     }
 
-    /// Returns the states that have a run, rarest first.
-    pub fn rarest_first(&self) -> Vec<&Start> {
+    /// Returns the states that have a run, rarest first. Only the first `most_plans` different runs are included.
+    pub fn rarest(&self, most_plans: usize) -> Vec<&Start> {
         let mut starts: Vec<&Start> = self.starts.values().flatten().collect();
         starts.sort_by_cached_key(|start| (self.commonness(start), start.state));
+        let mut plans = BTreeSet::new();
+        starts.retain(|start| {
+            let plan = Arc::as_ptr(&start.plan);
+            plans.contains(&plan) || plans.len() < most_plans && plans.insert(plan)
+        });
         starts
+    }
+
+    /// Returns the number of different runs.
+    pub fn plans(&self) -> usize {
+        self.starts.values().flatten().map(|start| Arc::as_ptr(&start.plan)).collect::<BTreeSet<_>>().len()
     }
 
     /// Adds the states that a trial has reached. `plan` is `None` for a trial that failed, because continuing its run
@@ -102,7 +115,6 @@ impl Corpus {
                 _ => {}
             }
         }
-        self.evict();
     }
 
     /// Adds the counts of a state from a saved corpus. Saved corpora share their history, so counts are not summed.
@@ -135,9 +147,9 @@ impl Corpus {
 
     /// Drops the runs of the most common states if there are too many runs.
     pub fn evict(&mut self) {
-        if self.places.len() > MOST_STARTS {
-            let kept: Vec<Start> =
-                self.rarest_first().into_iter().take(MOST_STARTS * 3 / 4).cloned().collect();
+        if self.places.len() > MOST_STARTS || self.plans() > MOST_PLANS {
+            let rarest = self.rarest(MOST_PLANS * 3 / 4);
+            let kept: Vec<Start> = rarest.into_iter().take(MOST_STARTS * 3 / 4).cloned().collect();
             (self.starts, self.places) = Default::default();
             kept.into_iter().for_each(|start| self.insert(start));
         }

@@ -134,6 +134,7 @@ impl<'a> GuidedSearch<'a> {
             self.corpus.add(outcome.seed, (!outcome.fails()).then_some(plan), states);
             self.events += outcome.events;
         }
+        self.corpus.evict();
         trials
     }
 
@@ -141,11 +142,11 @@ impl<'a> GuidedSearch<'a> {
         let (first, part) = self.numbering;
         let (mut batches, end) = (Vec::new(), self.trials.saturating_add(most));
         let count = (self.trials / 200).clamp(ROUND.0, ROUND.1);
+        let new_in_ten = if Root::needs_script(self.question) { NEW_SCRIPTS_IN_TEN } else { NEW_IN_TEN };
         while self.trials < end && (batches.len() as u64) < count {
             let number = |index: u64| first.wrapping_add(part.in_whole(index));
             let draws = Draws::new(number(self.trials));
             let draw = Part::Selection.draw(&draws, 0);
-            let new_in_ten = if Root::needs_script(self.question) { NEW_SCRIPTS_IN_TEN } else { NEW_IN_TEN };
             let area = (!draw.in_ten(0, new_in_ten)).then(|| draw.weighed(1, &areas(self.question.profile)));
             let start = area.and_then(|area| self.corpus.choose(area, Part::Selection.draw(&draws, 1)));
             // Several trials of one blind plan would differ too little.

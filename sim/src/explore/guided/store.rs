@@ -20,7 +20,7 @@ use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -33,7 +33,7 @@ const FORMAT: u64 = 1;
 const EXTENSION: &str = "corpus";
 
 /// The maximum number of runs in a file.
-const MOST_PLANS: usize = 2_000;
+const MOST_SAVED_PLANS: usize = 2_000;
 
 /// The maximum size of a file that is read, in bytes.
 const LARGEST: u64 = 256 << 20;
@@ -45,6 +45,14 @@ pub(crate) struct Store {
     own: PathBuf,
     /// An open file whose lock keeps other processes from writing `own`.
     _lock: File,
+}
+
+/// A corpus file, as it is written.
+#[derive(Serialize)]
+struct SavedFile {
+    format: u64,
+    checksum: String,
+    content: Saved,
 }
 
 /// The contents of a corpus file.
@@ -147,26 +155,24 @@ impl Store {
         let question = search.question();
         let (mut plans, mut roots) = (Vec::<SavedPlan>::new(), RootHashes::default());
         let mut places: BTreeMap<*const Plan, usize> = BTreeMap::new();
-        for start in search.corpus.rarest_first() {
-            if plans.len() < MOST_PLANS && !places.contains_key(&Arc::as_ptr(&start.plan)) {
-                places.insert(Arc::as_ptr(&start.plan), plans.len());
+        for start in search.corpus.rarest(MOST_SAVED_PLANS) {
+            let place = *places.entry(Arc::as_ptr(&start.plan)).or_insert_with(|| {
                 plans.push(SavedPlan::of(&start.plan, roots.of(question, start.plan.seed)));
-            }
-            if let Some(place) = places.get(&Arc::as_ptr(&start.plan)) {
-                plans[*place].starts.push(SavedStart::of(start));
-            }
+                plans.len() - 1
+            });
+            plans[place].starts.push(SavedStart::of(start));
         }
         let counts =
             search.corpus.counts().iter().map(|(state, counts)| (*state, counts.reached, counts.continued));
-        let content = json!(Saved {
+        let content = Saved {
             build: BUILD.to_owned(),
             search: options(question),
             next_trial: search.next_trial(),
             counts: counts.collect(),
             plans,
-        });
-        let file = json!({ "format": FORMAT, "checksum": checksum(&content), "content": content });
-        write_whole(&self.own, &format!("{file}\n"))
+        };
+        let file = SavedFile { format: FORMAT, checksum: checksum(&content), content };
+        write_whole(&self.own, &(serde_json::to_string(&file).expect("all keys are strings") + "\n"))
     }
 }
 

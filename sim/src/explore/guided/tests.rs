@@ -1,7 +1,7 @@
 //! Tests of the guided search: its runs can be repeated, its memory is bounded, and it finds planted bugs.
 
 use super::batch::Batch;
-use super::corpus::{Corpus, MOST_STARTS};
+use super::corpus::{Corpus, MOST_PLANS, MOST_STARTS};
 use super::root::Root;
 use super::run::{Plan, Run};
 use super::search::GuidedSearch;
@@ -70,17 +70,22 @@ fn the_file_of_a_continued_run_repeats_that_run_exactly() {
 
 #[test]
 fn the_corpus_keeps_a_limited_number_of_runs_and_prefers_rare_states() {
-    let plan = Arc::new(Plan { seed: 1, steps: Vec::new(), names: 0 });
     let moment = Moment { area: Area::Replica, at: Time(1), node: NodeId(1), message: None };
-    let (mut corpus, common) = (Corpus::default(), u64::MAX);
-    for trial in 0..3 * MOST_STARTS as u64 / 100 {
-        let states = (100 * trial..100 * (trial + 1)).chain([common]);
-        corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<BTreeMap<_, _>>());
-    }
-    assert_eq!(corpus.len(), 3 * MOST_STARTS + 1);
-    let starts = corpus.rarest_first();
-    assert!((MOST_STARTS / 2..=MOST_STARTS).contains(&starts.len()), "{}", starts.len());
-    assert_ne!(starts[0].state, common);
+    let corpus_of = |trials: usize, new_states: u64| {
+        let (mut corpus, common) = (Corpus::default(), u64::MAX);
+        for trial in 0..trials as u64 {
+            let plan = Arc::new(Plan { seed: trial, steps: Vec::new(), names: 0 });
+            let states = (new_states * trial..new_states * (trial + 1)).chain([common]);
+            corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<BTreeMap<_, _>>());
+        }
+        assert!(corpus.has_start(common));
+        corpus.evict();
+        assert!(!corpus.has_start(common));
+        assert_eq!(corpus.len(), trials * new_states as usize + 1, "all states are still counted");
+        corpus
+    };
+    assert_eq!(corpus_of(2 * MOST_STARTS / 100, 100).rarest(usize::MAX).len(), MOST_STARTS * 3 / 4);
+    assert_eq!(corpus_of(2 * MOST_PLANS, 1).plans(), MOST_PLANS * 3 / 4);
 }
 
 /// Returns the number of the first trial that violates `property` in Kafka 3.9 with a planted bug.

@@ -130,8 +130,8 @@ impl Finished {
 }
 
 /// Returns a checksum of a JSON value that does not depend on whitespace or key order.
-pub(in crate::explore) fn checksum(content: &Value) -> String {
-    let mut sorted = content.clone();
+pub(in crate::explore) fn checksum(content: &impl Serialize) -> String {
+    let mut sorted = json!(content);
     sorted.sort_all_objects();
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(sorted.to_string().as_bytes()))
 }
