@@ -126,7 +126,10 @@ pub(crate) fn summary_with(figures: &SearchFigures, summary: &Summary, millis: u
 
 /// Formats the summary of a search. `noun` is the word in front of the number that identifies a trial.
 fn summary_naming_by(noun: &str, summary: &Summary, millis: u64) -> String {
-    let per_second = |count: u64| number(count * 1000 / millis.max(1));
+    let per_second = |count: u64| match count * 1000 / millis.max(1) {
+        0 if count > 0 => "< 1".to_owned(),
+        rate => number(rate),
+    };
     let mut text = format!(
         "{run_count}, {event_count} events; {runs_per_second} trials/s, {events_per_second} events/s\n",
         run_count = trials(summary.trials),

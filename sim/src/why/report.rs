@@ -250,8 +250,8 @@ fn plot(why: &Why) -> Vec<String> {
     let chances = &why.chances;
     let seed_count = chances[0].futures;
     let mut lines = vec![format!(
-        "Probability of the failure over time (the run was resumed from {point_count} points, with {seed_count} \
-         different seeds each)",
+        "Probability of the failure (resumed from {point_count} points, spaced by events and not by time, with \
+         {seed_count} seeds each)",
         point_count = chances.len()
     )];
     let every = chances.len().div_ceil(COLUMNS).max(1);
@@ -281,17 +281,14 @@ fn plot(why: &Why) -> Vec<String> {
     lines.push(format!("         {first}{}{last}", " ".repeat(gap)));
     lines.push(match jump(chances) {
         Some((place, from, to)) => {
-            let (before, chance) = (&chances[place - 1], &chances[place]);
-            let step = why.case.plan.steps.get(chance.step).map_or(String::new(), in_words);
+            let when = interval(&chances[place - 1], &chances[place], &why.case.plan.steps);
             format!(
-                "  The failure became much more likely between {start} and {end} ms, in step {step_number} {step}. Its probability rose from {from} % to {to} %.",
-                start = before.at.millis(),
-                end = chance.at.millis(),
-                step_number = chance.step + 1
+                "  The failure became much more likely {when}. Its probability rose from {from} % to {to} %."
             )
         }
         None if chances.iter().all(|chance| chance.failed == chance.futures) => {
-            "  The failure occurred in every rerun, regardless of the starting point and the random seed.".to_owned()
+            "  The failure occurred in every rerun, regardless of the starting point and the random seed."
+                .to_owned()
         }
         None => {
             "  The probability of the failure never rises sharply (by 25 percentage points or more at once)."
@@ -302,6 +299,18 @@ fn plot(why: &Why) -> Vec<String> {
         .into_iter()
         .flat_map(|line| if line.chars().count() > PAGE { wrapped(&line, PAGE) } else { vec![line] })
         .collect()
+}
+
+/// Describes the time and the scenario steps between two estimates of a failure's probability.
+fn interval(before: &Chance, after: &Chance, steps: &[Step]) -> String {
+    let (start, end) = (before.at.millis(), after.at.millis());
+    let time = if start == end { format!("at {end} ms") } else { format!("between {start} and {end} ms") };
+    let (first, last) = (before.step + 1, after.step + 1);
+    match steps.get(after.step) {
+        Some(step) if first == last => format!("{time}, in step {last} {}", in_words(step)),
+        Some(_) => format!("{time}, in steps {first} to {last}"),
+        None => time,
+    }
 }
 
 /// Formats the `trial why` report, which explains a failure, as JSON.
@@ -362,4 +371,19 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
         "steps": why.steps.iter().map(spared).collect::<Vec<_>>(),
         "chances": why.chances.iter().map(chance).collect::<Vec<_>>(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka::time::Time;
+
+    #[test]
+    fn a_rise_is_attributed_to_one_step_only_if_it_lies_within_that_step() {
+        let steps = vec![Step::Release("all".to_owned()); 3];
+        let chance = |at, step| Chance { at: Time(at), events: 0, step, failed: 0, futures: 1 };
+        let from_step_1 = |at, step| interval(&chance(5_000, 0), &chance(at, step), &steps);
+        assert_eq!(from_step_1(9_000, 2), "between 5 and 9 ms, in steps 1 to 3");
+        assert_eq!(from_step_1(5_400, 0), "at 5 ms, in step 1 `release all`");
+    }
 }
