@@ -66,12 +66,6 @@ pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) 
     table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is generated only once");
 }
 
-/// Sets the setting `name` to `value`, replacing any existing value.
-pub(super) fn replace(table: &mut Table<Setting>, name: &str, value: impl ToString) {
-    table.0.retain(|(known, _)| known != name);
-    set(table, name, value);
-}
-
 /// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
 pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     cluster_for(draws, era, profile.into())

@@ -6,7 +6,7 @@
 //! retry of the batch as a duplicate.
 
 use super::case::Case;
-use super::prevention::{replace_steps, set};
+use super::prevention::replace_steps;
 use crate::checkers::Violation;
 use crate::checkers::properties::has_size_and_time_of;
 use crate::scenario::step::Step;
@@ -40,7 +40,7 @@ pub(super) fn without_deletion(case: &Case) -> Option<Case> {
         vec![step]
     });
     (plan != case.plan).then(|| {
-        set(&mut plan.cluster.settings, "log.retention.ms", "-1");
+        plan.cluster.settings.set("log.retention.ms", "-1");
         Case { plan, ..case.clone() }
     })
 }

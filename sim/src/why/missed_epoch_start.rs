@@ -8,7 +8,6 @@
 
 use super::case::Case;
 use super::missed_tombstone::has_compacted_topic;
-use super::prevention::set;
 use crate::world::World;
 use kafka::broker::view::Role;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
@@ -18,7 +17,7 @@ use std::collections::BTreeMap;
 /// failure that depends on compaction does not occur in the copy.
 pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
-    set(&mut plan.cluster.settings, "log.cleaner.enable", "false");
+    plan.cluster.settings.set("log.cleaner.enable", "false");
     (has_compacted_topic(&plan) && plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 

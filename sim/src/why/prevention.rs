@@ -118,7 +118,7 @@ pub(super) fn with_one_in_flight(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     for (_, client) in &mut plan.cluster.clients.0 {
         if client.settings.get("retries").is_some_and(|Setting(retries)| retries == "0") {
-            set(&mut client.settings, "max.in.flight.requests.per.connection", "1");
+            client.settings.set("max.in.flight.requests.per.connection", "1");
         }
     }
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
@@ -144,7 +144,7 @@ pub(super) fn without_topic_deletion(case: &Case) -> Option<Case> {
 pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
     const UNCLEAN: &str = "unclean.leader.election.enable";
     let mut plan = case.plan.clone();
-    set(&mut plan.cluster.settings, UNCLEAN, "false");
+    plan.cluster.settings.set(UNCLEAN, "false");
     for (_, topic) in &mut plan.cluster.topics.0 {
         topic.settings.0.retain(|(name, _)| name != UNCLEAN);
     }
@@ -176,11 +176,6 @@ pub(super) fn has_own_epochs(case: &Case) -> bool {
 /// timeout must be longer than the request timeout.
 const LONG_TIMEOUTS: (&str, &str) = ("600000", "1200000");
 
-pub(super) fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
-    settings.0.retain(|(known, _)| known != name);
-    settings.0.push((name.to_owned(), Setting(value.to_owned())));
-}
-
 /// Returns whether a request can time out during a run with these settings. That is the case unless
 /// `request.timeout.ms` is already set to the very long value in `LONG_TIMEOUTS`.
 fn can_time_out(settings: &Table<Setting>) -> bool {
@@ -197,9 +192,9 @@ pub(super) fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     for (_, client) in &mut plan.cluster.clients.0 {
         let own = &mut client.settings;
         if own.get("transactional.id").is_some() && can_time_out(own) {
-            set(own, "request.timeout.ms", LONG_TIMEOUTS.0);
+            own.set("request.timeout.ms", LONG_TIMEOUTS.0);
             if has_delivery {
-                set(own, "delivery.timeout.ms", LONG_TIMEOUTS.1);
+                own.set("delivery.timeout.ms", LONG_TIMEOUTS.1);
             }
             count += 1;
         }
@@ -214,7 +209,7 @@ pub(super) fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     if !can_time_out(&plan.cluster.settings) {
         return None;
     }
-    set(&mut plan.cluster.settings, "request.timeout.ms", LONG_TIMEOUTS.0);
+    plan.cluster.settings.set("request.timeout.ms", LONG_TIMEOUTS.0);
     Some(Case { plan, ..case.clone() })
 }
 

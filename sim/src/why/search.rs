@@ -193,7 +193,11 @@ impl<'a> Search<'a> {
         Some(match (failed, holds) {
             (true, _) => vec![wanted],
             (false, true) => Vec::new(),
-            (false, false) => (self.judge)(&gone.result),
+            (false, false) => {
+                let mut result = gone.result;
+                result.violations.retain(|violation| violation.property != wanted || is_wanted(violation));
+                (self.judge)(&result)
+            }
         })
     }
 
@@ -388,10 +392,15 @@ impl<'a> Search<'a> {
     /// This is for bugs that another fix would hide: a change that shifts when tombstones expire hides a missed
     /// tombstone, and flushing the page cache hides an unflushed truncation.
     fn by_flaw_with(&self, evidence: Evidence, known: &[&'static Known]) -> Option<FixingChanges> {
-        let flaw = known.iter().find(|known| known.evidence == evidence)?;
-        self.evidence(flaw)?;
-        let cure = FixingChanges { known: vec![*flaw], ..FixingChanges::default() };
-        (self.holds(&cure) && self.is_confirmed(&cure)).then_some(cure)
+        self.without_shown_flaw(&[evidence], known).filter(|cure| self.is_confirmed(cure))
+    }
+
+    /// Finds the first known Kafka bug for which the failing run has one of these kinds of evidence. Returns the
+    /// prevention of that bug, if the run passes with it.
+    fn without_shown_flaw(&self, kinds: &[Evidence], known: &[&'static Known]) -> Option<FixingChanges> {
+        let flaw =
+            known.iter().find(|flaw| kinds.contains(&flaw.evidence) && self.evidence(flaw).is_some())?;
+        Some(FixingChanges { known: vec![*flaw], ..FixingChanges::default() }).filter(|cure| self.holds(cure))
     }
 
     /// Checks whether a run fails because of a known Kafka bug that needs deleted records.
@@ -400,14 +409,9 @@ impl<'a> Search<'a> {
     /// deletion or an election. If the run shows the bug, only other changes are therefore preferred to it.
     fn by_deleted_records(&self, changes: &[Change], known: &[&'static Known]) -> Option<FixingChanges> {
         use Subject::{Committing, Compacting, Controlling};
-        let flaw = known.iter().find(|flaw| {
-            matches!(flaw.evidence, Evidence::RetriedBatchDeleted | Evidence::OffsetsReused)
-                && self.evidence(flaw).is_some()
-        })?;
-        let cure = FixingChanges { known: vec![*flaw], ..FixingChanges::default() };
-        if !self.holds(&cure) || !self.is_confirmed_in_partition(&cure) {
-            return None;
-        }
+        let cure = self
+            .without_shown_flaw(&[Evidence::RetriedBatchDeleted, Evidence::OffsetsReused], known)
+            .filter(|cure| self.is_confirmed_in_partition(cure))?;
         let mut changes = changes.to_vec();
         changes.retain(|change| !matches!(change.subject(), Committing | Compacting | Controlling));
         self.best(self.alone(&changes, &|cure| cure)).or(Some(cure))

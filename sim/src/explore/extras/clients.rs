@@ -1,7 +1,7 @@
 //! Optional features of generated scenarios that exercise producers and consumers: less common settings, fetching from
 //! followers, and closing a producer and resending its records.
 
-use super::{Plan, replace, require};
+use super::{Plan, require};
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::settings::{millis, set};
 use crate::scenario::names::ClientKind;
@@ -77,7 +77,7 @@ pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     let clients = plan.cluster.clients.0.iter_mut();
     let consumers = clients.filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Consumer));
     for (index, (_, spec)) in consumers.enumerate() {
-        replace(&mut spec.settings, "client.rack", draw.of(index, &RACKS));
+        spec.settings.set("client.rack", draw.of(index, &RACKS));
     }
     Some(())
 }
@@ -119,7 +119,7 @@ pub(super) fn start_near_last_sequence(plan: &mut Plan<'_>, _: &Draws, draw: Dra
     for (index, (name, _)) in producers.iter().enumerate() {
         let settings = &mut plan.client(name).settings;
         settings.0.retain(|(name, _)| name != "retries");
-        replace(settings, "enable.idempotence", true);
+        settings.set("enable.idempotence", true);
         set(settings, FIRST_SEQUENCE, u64::from(i32::MAX.unsigned_abs()) - draw.up_to(index, 12));
     }
     Some(())

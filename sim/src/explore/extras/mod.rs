@@ -16,7 +16,7 @@ mod transactions;
 use super::draw::{Draw, Draws};
 use super::profile::Profile;
 use super::quorum::has_quorum;
-use super::settings::{Shape, broker, millis, replace};
+use super::settings::{Shape, broker, millis};
 use super::settle::any as any_step;
 use super::workload::{Planned, produce};
 use crate::scenario::cluster::{ClientSpec, Cluster};

@@ -1,6 +1,6 @@
 //! Optional features of generated scenarios in which an operator changes topics and partitions while clients use them.
 
-use super::{Plan, broker_role, has_leader, replace, require, when};
+use super::{Plan, broker_role, has_leader, require, when};
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::settings::millis;
 use crate::scenario::condition::Condition;
@@ -23,7 +23,7 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     // of one minute is longer than the test run.
     for (name, _) in plan.shape.producers.clone() {
         let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
-        replace(&mut plan.client(&name).settings, "max.block.ms", longest);
+        plan.client(&name).settings.set("max.block.ms", longest);
     }
     let mut steps = vec![Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None })];
     if !draw.one_in(4, 4) {

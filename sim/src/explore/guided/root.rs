@@ -7,7 +7,7 @@ use super::Part;
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::plan::{self, Drawn, Generation};
 use crate::explore::profile::{AnyProfile, FaultKind, Profile};
-use crate::explore::settings::{Shape, cluster_for, millis, replace};
+use crate::explore::settings::{Shape, cluster_for, millis};
 use crate::explore::trial::Question;
 use crate::explore::workload::{Planned, produce};
 use crate::explore::{controllers, load, log, quorum};
@@ -179,18 +179,18 @@ fn vary(
         cluster.network = Network::default();
     }
     if question.profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
-        replace(&mut cluster.settings, "log.flush.offset.checkpoint.interval.ms", 1_000);
+        cluster.settings.set("log.flush.offset.checkpoint.interval.ms", 1_000);
     }
     if quorum::has_quorum(cluster, &question.era) && draw.in_ten(11, 8) {
         // By default an idle controller appends two records per second, which every node fetches and applies.
-        replace(&mut cluster.settings, "metadata.max.idle.interval.ms", 0);
+        cluster.settings.set("metadata.max.idle.interval.ms", 0);
     }
     if draw.one_in(3, 6) {
-        replace(&mut cluster.settings, "unclean.leader.election.enable", true);
+        cluster.settings.set("unclean.leader.election.enable", true);
     }
     for (name, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name)) {
         if draw.one_in(4, if question.profile.has_power_failures() { 2 } else { 5 }) {
-            replace(&mut spec.settings, "segment.ms", 100);
+            spec.settings.set("segment.ms", 100);
         }
         if may_exceed_guarantee && draw.one_in(5, 2) {
             spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.truncate(1));
@@ -215,12 +215,12 @@ fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
         return Vec::new();
     }
     cluster.network = Network::default();
-    replace(&mut cluster.settings, "unclean.leader.election.enable", false);
-    replace(&mut cluster.settings, "offsets.retention.minutes", RETENTION_MINUTES);
-    replace(&mut cluster.settings, "offsets.retention.check.interval.ms", 1_000);
+    cluster.settings.set("unclean.leader.election.enable", false);
+    cluster.settings.set("offsets.retention.minutes", RETENTION_MINUTES);
+    cluster.settings.set("offsets.retention.check.interval.ms", 1_000);
     for (name, spec) in &mut cluster.clients.0 {
         if shape.members.iter().any(|(member, _)| member == name) {
-            replace(&mut spec.settings, RESET, "latest");
+            spec.settings.set(RESET, "latest");
         }
     }
     let record = |to| Produce { value: Some(format!("first{to}")), ..produce(shape, 0, to) };
@@ -238,25 +238,25 @@ fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
         let settings = &mut spec.settings;
         if name == FIRST_CONSUMER {
             if draw.one_in(10, 2) {
-                replace(settings, RESET, "earliest");
+                settings.set(RESET, "earliest");
             }
         } else if shape.members.iter().any(|(member, _)| member == name) {
             if draw.one_in(6, 3) && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
-                replace(settings, INSTANCE, &*name);
+                settings.set(INSTANCE, &*name);
             }
         } else if shape.producers.iter().any(|(producer, _)| producer == name) {
             if draw.one_in(7, 2) {
-                replace(settings, "metadata.max.age.ms", 500);
+                settings.set("metadata.max.age.ms", 500);
             }
             let acks_all = settings.get("acks").is_some_and(|Setting(acks)| acks == "all");
             if acks_all && has_idempotence && draw.one_in(8, 3) {
                 settings.0.retain(|(name, _)| name != "retries" && name != IN_FLIGHT);
-                replace(settings, IDEMPOTENCE, true);
+                settings.set(IDEMPOTENCE, true);
             } else if acks_all && draw.one_in(9, 3) && settings.get(IDEMPOTENCE).is_none() {
-                replace(settings, "retries", 5);
-                replace(settings, IN_FLIGHT, 1);
+                settings.set("retries", 5);
+                settings.set(IN_FLIGHT, 1);
                 if has_idempotence {
-                    replace(settings, IDEMPOTENCE, false);
+                    settings.set(IDEMPOTENCE, false);
                 }
             }
         }

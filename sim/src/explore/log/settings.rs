@@ -3,7 +3,7 @@
 use super::{Part, is_internal};
 use crate::explore::draw::{Draw, Draws};
 use crate::explore::profile::has_transactions;
-use crate::explore::settings::{CONSUMER, Shape, replace, set};
+use crate::explore::settings::{CONSUMER, Shape, set};
 use crate::explore::{clients, groups, transactions};
 use crate::scenario::cluster::Cluster;
 use crate::scenario::given::Given;
@@ -64,11 +64,8 @@ pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut C
             // `seek`. In generated scenarios only `consumer-2` calls `seek` repeatedly, so only that consumer may get
             // `none`.
             let none = u32::from(name == CONSUMER) * 2;
-            replace(
-                settings,
-                "auto.offset.reset",
-                draw.weighed(2, &[("earliest", 1), ("latest", 1), ("none", none)]),
-            );
+            settings
+                .set("auto.offset.reset", draw.weighed(2, &[("earliest", 1), ("latest", 1), ("none", none)]));
         } else if !shape.transactional.contains(name) {
             clients::vary_idempotence(&draw, era, settings);
             if draw.one_in(2, 6) {
