@@ -40,7 +40,7 @@ pub(super) fn without_deletion(case: &Case) -> Option<Case> {
         vec![step]
     });
     (plan != case.plan).then(|| {
-        plan.cluster.settings.set("log.retention.ms", "-1");
+        plan.cluster.settings.replace("log.retention.ms", "-1");
         Case { plan, ..case.clone() }
     })
 }

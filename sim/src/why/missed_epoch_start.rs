@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 /// failure that depends on compaction does not occur in the copy.
 pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
-    plan.cluster.settings.set("log.cleaner.enable", "false");
+    plan.cluster.settings.replace("log.cleaner.enable", "false");
     (has_compacted_topic(&plan) && plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 

@@ -48,12 +48,12 @@ pub(super) fn has_compacted_topic(plan: &Scenario) -> bool {
 pub(super) fn with_tombstones_kept(case: &Case) -> Option<Case> {
     let mut plan = Some(&case.plan).filter(|plan| has_compacted_topic(plan))?.clone();
     for (_, spec) in &mut plan.cluster.topics.0 {
-        spec.settings.set(DELETE_RETENTION, FOREVER);
+        spec.settings.replace(DELETE_RETENTION, FOREVER);
     }
     plan.steps = replace_steps(&plan.steps, &mut |step| {
         let mut step = step.clone();
         match step.bare_mut() {
-            Step::CreateTopic(create) => create.spec.settings.set(DELETE_RETENTION, FOREVER),
+            Step::CreateTopic(create) => create.spec.settings.replace(DELETE_RETENTION, FOREVER),
             Step::Set(change) => {
                 for (_, value) in change.settings.0.iter_mut().filter(|(name, _)| name == DELETE_RETENTION) {
                     *value = Some(Setting(FOREVER.to_owned()));

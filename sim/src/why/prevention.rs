@@ -118,7 +118,7 @@ pub(super) fn with_one_in_flight(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     for (_, client) in &mut plan.cluster.clients.0 {
         if client.settings.get("retries").is_some_and(|Setting(retries)| retries == "0") {
-            client.settings.set("max.in.flight.requests.per.connection", "1");
+            client.settings.replace("max.in.flight.requests.per.connection", "1");
         }
     }
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
@@ -144,7 +144,7 @@ pub(super) fn without_topic_deletion(case: &Case) -> Option<Case> {
 pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
     const UNCLEAN: &str = "unclean.leader.election.enable";
     let mut plan = case.plan.clone();
-    plan.cluster.settings.set(UNCLEAN, "false");
+    plan.cluster.settings.replace(UNCLEAN, "false");
     for (_, topic) in &mut plan.cluster.topics.0 {
         topic.settings.0.retain(|(name, _)| name != UNCLEAN);
     }
@@ -192,9 +192,9 @@ pub(super) fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     for (_, client) in &mut plan.cluster.clients.0 {
         let own = &mut client.settings;
         if own.get("transactional.id").is_some() && can_time_out(own) {
-            own.set("request.timeout.ms", LONG_TIMEOUTS.0);
+            own.replace("request.timeout.ms", LONG_TIMEOUTS.0);
             if has_delivery {
-                own.set("delivery.timeout.ms", LONG_TIMEOUTS.1);
+                own.replace("delivery.timeout.ms", LONG_TIMEOUTS.1);
             }
             count += 1;
         }
@@ -209,7 +209,7 @@ pub(super) fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     if !can_time_out(&plan.cluster.settings) {
         return None;
     }
-    plan.cluster.settings.set("request.timeout.ms", LONG_TIMEOUTS.0);
+    plan.cluster.settings.replace("request.timeout.ms", LONG_TIMEOUTS.0);
     Some(Case { plan, ..case.clone() })
 }
 

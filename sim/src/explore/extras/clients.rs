@@ -77,7 +77,7 @@ pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     let clients = plan.cluster.clients.0.iter_mut();
     let consumers = clients.filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Consumer));
     for (index, (_, spec)) in consumers.enumerate() {
-        spec.settings.set("client.rack", draw.of(index, &RACKS));
+        spec.settings.replace("client.rack", draw.of(index, &RACKS));
     }
     Some(())
 }
@@ -119,7 +119,7 @@ pub(super) fn start_near_last_sequence(plan: &mut Plan<'_>, _: &Draws, draw: Dra
     for (index, (name, _)) in producers.iter().enumerate() {
         let settings = &mut plan.client(name).settings;
         settings.0.retain(|(name, _)| name != "retries");
-        settings.set("enable.idempotence", true);
+        settings.replace("enable.idempotence", true);
         set(settings, FIRST_SEQUENCE, u64::from(i32::MAX.unsigned_abs()) - draw.up_to(index, 12));
     }
     Some(())

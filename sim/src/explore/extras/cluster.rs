@@ -44,7 +44,7 @@ pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
         .retain(|(name, level)| modelled.contains(&&**name) && features::allows(&supported, name, level - 1));
     require(!defaults.is_empty())?;
     let (feature, level) = draw.of(4, &defaults);
-    plan.cluster.features.set(&feature, level - 1);
+    plan.cluster.features.replace(&feature, level - 1);
     let (feature, level) = (feature.to_string(), Setting(level.to_string()));
     let upgrade = SetFeature { feature, level, way: WayWord::Upgrade, refused: None };
     plan.operate(plan.moment(draw), plan.partition(draw, 3).0, vec![Step::SetFeature(upgrade)]);
@@ -60,7 +60,7 @@ pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
     let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == Fault::Wipe);
     require(plan.has_quorum() && is_dynamic && names.len() >= 3)?;
     require(!plan.has_step(wipes))?;
-    plan.cluster.features.set(KRAFT_FEATURE, 1);
+    plan.cluster.features.replace(KRAFT_FEATURE, 1);
     let voter = ChangeVoter { controller: Role::Node(draw.of(4, &names)), refused: None };
     let (at, (of, _)) = (plan.moment(draw), plan.partition(draw, 3));
     plan.operate(at, of, vec![Step::RemoveVoter(voter.clone())]);

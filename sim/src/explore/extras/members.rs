@@ -33,7 +33,7 @@ pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<
         spec.once_per_key = draw.one_in(6, 3).then_some(true);
         spec.commits = spec.commits.or(Some(CommitsWord::AfterWork));
         spec.settings.0.retain(|(name, _)| name != "auto.commit.interval.ms");
-        spec.settings.set("enable.auto.commit", false);
+        spec.settings.replace("enable.auto.commit", false);
     }
     Some(())
 }
@@ -49,7 +49,7 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     // member of a generated group always subscribes to all topics, so its subscription supplies that list.
     let topics = if draw.one_in(4, 2) { own_topics } else { plan.shape.members.last()?.1.clone() };
     let spec = plan.client(&old);
-    spec.settings.set(INSTANCE, "replaced");
+    spec.settings.replace(INSTANCE, "replaced");
     let mut spec = ClientSpec { subscribe: None, ..spec.clone() };
     spec.settings.0.retain(|(name, _)| name != "client.id");
     plan.cluster
@@ -131,7 +131,7 @@ pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
     let mut spec = ClientSpec { assignor, ..plan.client(&model).clone() };
     let replaced = ["partition.assignment.strategy", "group.instance.id", "client.id"];
     spec.settings.0.retain(|(name, _)| !replaced.contains(&name.as_str()));
-    spec.settings.set("group.id", "h");
+    spec.settings.replace("group.id", "h");
     for name in NAMES {
         plan.cluster
             .clients

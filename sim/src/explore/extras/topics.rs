@@ -23,7 +23,7 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     // of one minute is longer than the test run.
     for (name, _) in plan.shape.producers.clone() {
         let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
-        plan.client(&name).settings.set("max.block.ms", longest);
+        plan.client(&name).settings.replace("max.block.ms", longest);
     }
     let mut steps = vec![Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None })];
     if !draw.one_in(4, 4) {

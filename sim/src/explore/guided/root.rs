@@ -179,18 +179,18 @@ fn vary(
         cluster.network = Network::default();
     }
     if question.profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
-        cluster.settings.set("log.flush.offset.checkpoint.interval.ms", 1_000);
+        cluster.settings.replace("log.flush.offset.checkpoint.interval.ms", 1_000);
     }
     if quorum::has_quorum(cluster, &question.era) && draw.in_ten(11, 8) {
         // By default an idle controller appends two records per second, which every node fetches and applies.
-        cluster.settings.set("metadata.max.idle.interval.ms", 0);
+        cluster.settings.replace("metadata.max.idle.interval.ms", 0);
     }
     if draw.one_in(3, 6) {
-        cluster.settings.set("unclean.leader.election.enable", true);
+        cluster.settings.replace("unclean.leader.election.enable", true);
     }
     for (name, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name)) {
         if draw.one_in(4, if question.profile.has_power_failures() { 2 } else { 5 }) {
-            spec.settings.set("segment.ms", 100);
+            spec.settings.replace("segment.ms", 100);
         }
         if may_exceed_guarantee && draw.one_in(5, 2) {
             spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.truncate(1));
@@ -215,12 +215,12 @@ fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
         return Vec::new();
     }
     cluster.network = Network::default();
-    cluster.settings.set("unclean.leader.election.enable", false);
-    cluster.settings.set("offsets.retention.minutes", RETENTION_MINUTES);
-    cluster.settings.set("offsets.retention.check.interval.ms", 1_000);
+    cluster.settings.replace("unclean.leader.election.enable", false);
+    cluster.settings.replace("offsets.retention.minutes", RETENTION_MINUTES);
+    cluster.settings.replace("offsets.retention.check.interval.ms", 1_000);
     for (name, spec) in &mut cluster.clients.0 {
         if shape.members.iter().any(|(member, _)| member == name) {
-            spec.settings.set(RESET, "latest");
+            spec.settings.replace(RESET, "latest");
         }
     }
     let record = |to| Produce { value: Some(format!("first{to}")), ..produce(shape, 0, to) };
@@ -238,25 +238,25 @@ fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
         let settings = &mut spec.settings;
         if name == FIRST_CONSUMER {
             if draw.one_in(10, 2) {
-                settings.set(RESET, "earliest");
+                settings.replace(RESET, "earliest");
             }
         } else if shape.members.iter().any(|(member, _)| member == name) {
             if draw.one_in(6, 3) && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
-                settings.set(INSTANCE, &*name);
+                settings.replace(INSTANCE, &*name);
             }
         } else if shape.producers.iter().any(|(producer, _)| producer == name) {
             if draw.one_in(7, 2) {
-                settings.set("metadata.max.age.ms", 500);
+                settings.replace("metadata.max.age.ms", 500);
             }
             let acks_all = settings.get("acks").is_some_and(|Setting(acks)| acks == "all");
             if acks_all && has_idempotence && draw.one_in(8, 3) {
                 settings.0.retain(|(name, _)| name != "retries" && name != IN_FLIGHT);
-                settings.set(IDEMPOTENCE, true);
+                settings.replace(IDEMPOTENCE, true);
             } else if acks_all && draw.one_in(9, 3) && settings.get(IDEMPOTENCE).is_none() {
-                settings.set("retries", 5);
-                settings.set(IN_FLIGHT, 1);
+                settings.replace("retries", 5);
+                settings.replace(IN_FLIGHT, 1);
                 if has_idempotence {
-                    settings.set(IDEMPOTENCE, false);
+                    settings.replace(IDEMPOTENCE, false);
                 }
             }
         }

@@ -29,7 +29,7 @@ pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut C
     for (index, (name, spec)) in cluster.clients.0.iter_mut().enumerate() {
         let (draw, settings) = (Part::Client.draw(draws, index), &mut spec.settings);
         if !name.starts_with("producer-") {
-            settings.set("max.partition.fetch.bytes", FETCH_BYTES);
+            settings.replace("max.partition.fetch.bytes", FETCH_BYTES);
         } else if !shape.transactional.contains(name) {
             clients::vary_idempotence(&draw, era, settings);
             set(settings, "batch.size", draw.of(2, &[500, 2_000]));
@@ -38,7 +38,7 @@ pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut C
                 set(settings, "client.id", "application");
             }
             if draw.one_in(3, 2) {
-                settings.set("request.timeout.ms", 500);
+                settings.replace("request.timeout.ms", 500);
             }
         }
     }
@@ -49,7 +49,7 @@ fn vary_brokers(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
     // and a connection to or from the controller. Each client, and the admin tool, may also connect to a coordinator.
     let connections = 3 * shape.brokers + 2 * (cluster.clients.0.len() as u32 + 1);
     let settings = &mut cluster.settings;
-    settings.set("replica.fetch.max.bytes", FETCH_BYTES);
+    settings.replace("replica.fetch.max.bytes", FETCH_BYTES);
     let mut set_if = |is_chosen: bool, name: &str, value: &dyn ToString| {
         if is_chosen && default_of(ConfigKind::Broker, era, name).is_some() {
             set(settings, name, value.to_string());

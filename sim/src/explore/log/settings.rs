@@ -64,8 +64,10 @@ pub(in crate::explore) fn vary_cluster(draws: &Draws, era: &Era, cluster: &mut C
             // `seek`. In generated scenarios only `consumer-2` calls `seek` repeatedly, so only that consumer may get
             // `none`.
             let none = u32::from(name == CONSUMER) * 2;
-            settings
-                .set("auto.offset.reset", draw.weighed(2, &[("earliest", 1), ("latest", 1), ("none", none)]));
+            settings.replace(
+                "auto.offset.reset",
+                draw.weighed(2, &[("earliest", 1), ("latest", 1), ("none", none)]),
+            );
         } else if !shape.transactional.contains(name) {
             clients::vary_idempotence(&draw, era, settings);
             if draw.one_in(2, 6) {

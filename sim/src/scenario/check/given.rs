@@ -17,7 +17,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::source::Path;
 use crate::scenario::step::{Produce, Step};
 use crate::scenario::text::slips;
-use crate::scenario::words::{Setting, Table};
+use crate::scenario::words::Setting;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -93,7 +93,7 @@ pub fn apply(
             Target::Topic(topic) => of_topics(scenario, &|known| known == topic, setting, value),
             Target::All => {
                 if has(ConfigKind::Broker) {
-                    put(&mut scenario.cluster.settings, setting, value);
+                    scenario.cluster.settings.replace(setting, value);
                     for (_, own) in &mut scenario.cluster.brokers.0.0 {
                         own.0.retain(|(known, _)| known != setting);
                     }
@@ -274,22 +274,17 @@ fn is_known(setting: &str) -> bool {
     ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, setting).is_some())
 }
 
-fn put(settings: &mut Table<Setting>, setting: &str, value: &str) {
-    settings.0.retain(|(known, _)| known != setting);
-    settings.0.push((setting.to_owned(), Setting(value.to_owned())));
-}
-
 fn own_settings(scenario: &mut Scenario, broker: &str, setting: &str, value: &str) {
     let own = &mut scenario.cluster.brokers.0.0;
     if let Some((_, settings)) = own.iter_mut().find(|(name, _)| name == broker) {
-        put(settings, setting, value);
+        settings.replace(setting, value);
     }
 }
 
 fn of_topics(scenario: &mut Scenario, of: &dyn Fn(&str) -> bool, setting: &str, value: &str) {
     for (topic, spec) in &mut scenario.cluster.topics.0 {
         if of(topic) {
-            put(&mut spec.settings, setting, value);
+            spec.settings.replace(setting, value);
         }
     }
     of_new_topics(&mut scenario.steps, of, setting, value);
@@ -298,7 +293,7 @@ fn of_topics(scenario: &mut Scenario, of: &dyn Fn(&str) -> bool, setting: &str, 
 fn of_new_topics(steps: &mut [Step], of: &dyn Fn(&str) -> bool, setting: &str, value: &str) {
     for step in steps {
         match step.bare_mut() {
-            Step::CreateTopic(create) if of(&create.topic) => put(&mut create.spec.settings, setting, value),
+            Step::CreateTopic(create) if of(&create.topic) => create.spec.settings.replace(setting, value),
             Step::When(when) => of_new_topics(&mut when.steps, of, setting, value),
             _ => {}
         }
@@ -308,7 +303,7 @@ fn of_new_topics(steps: &mut [Step], of: &dyn Fn(&str) -> bool, setting: &str, v
 fn of_clients(names: &mut Names, of: &dyn Fn(&str, ClientKind) -> bool, setting: &str, value: &str) {
     for client in &mut names.clients {
         if of(&client.name, client.kind) {
-            put(&mut client.spec.settings, setting, value);
+            client.spec.settings.replace(setting, value);
         }
     }
 }

@@ -382,7 +382,7 @@ impl<T> Default for Table<T> {
 
 impl Table<Setting> {
     /// Sets the setting `name` to `value`, replacing any existing value.
-    pub(crate) fn set(&mut self, name: &str, value: impl ToString) {
+    pub(crate) fn replace(&mut self, name: &str, value: impl ToString) {
         self.0.retain(|(known, _)| known != name);
         self.0.push((name.to_owned(), Setting(value.to_string())));
     }
