@@ -230,6 +230,20 @@ fn rare_failures_of_the_newest_release_have_their_causes() {
 }
 
 #[test]
+fn a_broker_can_lead_outside_the_isr_after_the_quorum_loses_committed_records() {
+    let arguments = "replay era=3.6.2 profile=quorum seed=40000245 --seed 40000246 --until 5000 --last 400";
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_trial"));
+    let output = command.args(arguments.split(' ')).env("NO_COLOR", "1").output().expect("the run starts");
+    assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
+    let story = String::from_utf8_lossy(&output.stdout);
+    assert!(story.contains("VIOLATED committed-metadata"), "{story}");
+    assert!(
+        story.lines().any(|line| line.contains("broker-1") && line.contains("proposes ISR {0} →")),
+        "{story}"
+    );
+}
+
+#[test]
 fn a_failing_trial_replays_to_the_same_hash() {
     let mut failing = 0;
     for (era, profile) in [("2.8.0", Profile::Elections), ("0.10.2", Profile::Everything)] {

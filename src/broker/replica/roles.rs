@@ -52,11 +52,14 @@ impl ReplicaManager {
 
     /// Makes this replica the leader, or keeps it leader with a newer state. The caller must have validated the epochs.
     ///
+    /// As in Kafka, the ISR does not have to contain this broker. After a KRaft quorum has lost committed records, a
+    /// broker can have the leader from a lost record and the ISR from a later one.
+    ///
     /// # Errors
     /// If the disk fails.
     ///
     /// # Panics
-    /// If `state` names a different broker as leader, or its ISR does not contain this broker.
+    /// If `state` names a different broker as leader.
     pub fn make_leader(
         &mut self,
         state: &LeaderAndIsrPartition,
@@ -73,10 +76,6 @@ impl ReplicaManager {
         }
         let rules = &self.era.rules;
         let (rule, leaving_members) = (rules.reelected_leader, rules.leaving_members);
-        let is_elected = state.isr.contains(&own)
-            || rules.planted.leaves_something_out()
-            || rules.planted_in_quorum.elects_laggards();
-        assert!(is_elected, "{tp}: broker {own} was made leader but is not in the ISR {:?}", state.isr);
         let enters_epoch = self.stamps_epochs
             && epoch_cache::enters_on_election(rules.epoch_cache)
             && !rules.planted.enters_no_epoch();
