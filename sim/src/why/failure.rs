@@ -135,6 +135,8 @@ impl Failure {
         };
         match self {
             Failure::Loses(_) => of_audit(),
+            // The offset of a liveness violation is a placeholder, or the position at which progress stopped.
+            Failure::Violates(_) if self.is_of_liveness() => None,
             Failure::Violates(property) => {
                 let violation = result.violations.iter().find(|violation| violation.property == *property)?;
                 let ghost = result.world.checks.history.get(violation.partition)?;

@@ -78,6 +78,14 @@ fn why(name: &str, era: &str, more: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
+/// Writes a scenario to a temporary file, and returns the output of [`why`] for it.
+fn why_of_text(scenario: &str, era: &str, more: &[&str]) -> String {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("scenario.json");
+    std::fs::write(&path, scenario).expect("the file can be written");
+    why(&path.display().to_string(), era, more)
+}
+
 /// Runs the scenario `name` with the Kafka release `era`, and diagnoses its failure. Returns the names of the causes
 /// that the diagnosis finds, or `None` if the run does not fail.
 fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
@@ -164,10 +172,7 @@ const DEPENDS_ON_TIMING: &str = r#"{
 
 #[test]
 fn a_rule_that_only_changes_the_timing_is_no_cause() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let path = directory.path().join("timing.json");
-    std::fs::write(&path, DEPENDS_ON_TIMING).expect("the file can be written");
-    let said = why(&path.display().to_string(), "4.0", &[]);
+    let said = why_of_text(DEPENDS_ON_TIMING, "4.0", &[]);
     assert!(
         said.split_whitespace()
             .collect::<Vec<_>>()
@@ -186,4 +191,35 @@ fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
         let attribution = question.attributed_trial(seed).failure.unwrap().attribution.unwrap();
         assert_eq!(attribution.causes(), [&Cause::Known(flaw)], "seed {seed}");
     }
+}
+
+const UNRELATED_LOSS: &str = r#"{
+  "title": "A follower never rejoins the ISR, after an unrelated record was lost",
+  "cluster": { "controllers": 1, "brokers": 2, "clients": { "producer-1": { "acks": 1 } },
+    "topics": { "orders": { "assignment": [[0, 1]] } } },
+  "in_force": ["isr-refills"],
+  "steps": [
+    { "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0", "as": "fetches" } },
+    { "run_for": "1s" },
+    { "produce": { "to": "orders-0", "values": ["m1"] } },
+    { "run_for": "100ms" },
+    { "kill": "broker-0" },
+    { "run_for": "15s" },
+    { "restart": "broker-0" },
+    { "run_for": "15s" },
+    { "hold": { "api": "Fetch", "from": "broker-0", "to": "broker-1", "as": "later-fetches" } },
+    { "produce": { "to": "orders-0", "values": ["m2"] } },
+    { "run_for": "1s" },
+    { "produce": { "to": "orders-0", "values": ["m3"] } },
+    { "run_for": "60s" }
+  ],
+  "verdicts": { "4.4": "holds" }
+}"#;
+
+#[test]
+fn a_lost_record_is_not_the_subject_of_a_liveness_violation() {
+    let loss = why_of_text(&UNRELATED_LOSS.replace(r#"["isr-refills"]"#, "[]"), "4.4", &[]);
+    assert!(loss.contains("last copy was removed"), "{loss}");
+    let liveness = why_of_text(UNRELATED_LOSS, "4.4", &["--property", "isr-refills"]);
+    assert!(liveness.contains("VIOLATED isr-refills") && !liveness.contains("last copy"), "{liveness}");
 }
