@@ -50,6 +50,10 @@ class Result:
     events: int
 
 
+class SearchEndedError(Exception):
+    """A search ended by itself, which happens only after a crash or bad arguments."""
+
+
 def read_bugs() -> list[Bug]:
     with BUGS.open(newline="") as file:
         return [Bug(position, **row) for position, row in enumerate(csv.DictReader(file, delimiter="\t"), 1)]
@@ -88,7 +92,7 @@ def measure(trial: str, bugs: Sequence[Bug], search: str, seed: int, limit: floa
                         break
                     output = os.read(process.stdout.fileno(), 1 << 16) if has_output else b""
                     if has_output and not output:
-                        raise SystemExit(f"`{' '.join(command)}` ended early")
+                        raise SearchEndedError(f"`{' '.join(command)}` ended early")
                     *lines, unread = (unread + output).split(b"\n")
                     for names, events in map(causes_in, lines):
                         found |= {name: (seconds, events) for name in names - found.keys()}
@@ -147,14 +151,20 @@ def main() -> None:
     seeds = [arguments.first_seed + index * SEED_DISTANCE for index in range(arguments.seeds)]
     jobs = [(group, search, seed) for seed in seeds for group in groups.values() for search in searches]
     results: list[Result] = []
+    errors: list[str] = []
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         running = [pool.submit(measure, arguments.trial, *job, arguments.seconds) for job in jobs]
         for done, job in enumerate(running, 1):
-            results += job.result()
+            try:
+                results += job.result()
+            except SearchEndedError as error:
+                errors.append(str(error))
             if arguments.output:
                 write_results(arguments.output, results)
             if sys.stderr.isatty():
                 print(f"{done} of {len(jobs)} searches", end="\r", file=sys.stderr)
+    if errors:
+        raise SystemExit("\n".join([f"{len(errors)} of {len(jobs)} searches have no result:", *errors]))
     print_summary(bugs, results, searches)
 
 
