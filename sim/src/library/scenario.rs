@@ -195,8 +195,7 @@ impl ScenarioCheck {
         differences.iter().for_each(|line| heading += &format!("\n  {line}"));
         let mut rules = ready.scenario().rules.clone();
         for (rule, value) in &self.rules {
-            rules.0.retain(|(known, _)| known != rule);
-            rules.0.push((rule.clone(), value.clone()));
+            rules.put(rule, value.clone());
         }
         let scenario = Scenario {
             seed: Some(seed),

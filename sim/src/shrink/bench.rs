@@ -145,8 +145,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         // (`case.rules`). Copy the overrides into the scenario, so that the shrunk scenario also fails when it is run
         // on its own.
         for (rule, value) in &case.rules {
-            plan.rules.0.retain(|(known, _)| known != rule);
-            plan.rules.0.push((rule.clone(), value.clone()));
+            plan.rules.put(rule, value.clone());
         }
         plan.seed = (case.seed != 0).then_some(case.seed);
         let bare = Case { plan: plan.clone(), rules: Vec::new(), ..case.clone() };

@@ -383,12 +383,17 @@ impl<T> Default for Table<T> {
 impl Table<Setting> {
     /// Sets the setting `name` to `value`, replacing any existing value.
     pub(crate) fn replace(&mut self, name: &str, value: impl ToString) {
-        self.0.retain(|(known, _)| known != name);
-        self.0.push((name.to_owned(), Setting(value.to_string())));
+        self.put(name, Setting(value.to_string()));
     }
 }
 
 impl<T> Table<T> {
+    /// Appends `name` and its `value` to this map, and removes any earlier entry with that name.
+    pub(crate) fn put(&mut self, name: &str, value: T) {
+        self.0.retain(|(known, _)| known != name);
+        self.0.push((name.to_owned(), value));
+    }
+
     /// Returns the value that the map has for the key `name`.
     pub fn get(&self, name: &str) -> Option<&T> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
