@@ -1,6 +1,8 @@
 //! A Fetch request can reach the leader after its follower has restarted and lost records. A leader that accepts the
 //! request counts those records as replicated. From 3.7 on, the leader compares the broker epoch of the request with
 //! that of the follower's registration (`Replica.updateFetchStateOrThrow`).
+//!
+//! KAFKA-15221 also fixes a race between two request threads that update the same follower. That race is not modelled.
 
 use crate::era::Release;
 use crate::ids::BrokerEpoch;
