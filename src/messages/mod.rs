@@ -226,7 +226,7 @@ macro_rules! apis {
 
         impl Response {
             /// Returns the error, if a controller rejected the whole request.
-            pub(crate) fn controller_error(&self) -> Option<KafkaError> {
+            fn controller_error(&self) -> Option<KafkaError> {
                 let error = match self {
                     Response::None => None,
                     $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
@@ -518,6 +518,15 @@ impl Response {
     /// `shouldClientThrottle`).
     pub(crate) fn precedes_throttle(&self, version: i16) -> bool {
         matches!((self, version), (Response::Produce(_), 6..) | (Response::Fetch(_), 8..))
+    }
+
+    /// Returns whether this response has NOT_CONTROLLER, at the top level or for a partition of an AlterPartition
+    /// request. In both cases a broker sends the whole request again.
+    pub(crate) fn has_not_controller(&self) -> bool {
+        let partitions =
+            if let Response::AlterPartition(response) = self { &response.partitions[..] } else { &[] };
+        self.controller_error() == Some(KafkaError::NotController)
+            || partitions.iter().any(|(_, result)| matches!(result, Err(KafkaError::NotController)))
     }
 
     /// Returns the error, if this response rejects an admin request.

@@ -6,7 +6,6 @@
 
 use crate::client::connections::Route;
 use crate::client::{NetworkClient, Readiness};
-use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId};
 use crate::messages::{Request, Response};
 use crate::node::{Channel, Env};
@@ -107,7 +106,7 @@ impl<T> ControllerChannel<T> {
     /// value that was queued with the request. After NOT_CONTROLLER, the request stays queued for a retry.
     pub fn on_response(&mut self, call: CallId, response: &Response, now: Time) -> Option<T> {
         self.in_flight.take_if(|in_flight| *in_flight == call)?;
-        if response.controller_error() == Some(KafkaError::NotController) {
+        if response.has_not_controller() {
             self.not_before = now + RETRY_BACKOFF;
             return None;
         }
@@ -144,5 +143,33 @@ impl<T> ControllerChannel<T> {
         let waits = self.in_flight.is_some() || self.is_connecting;
         let sends = if waits { Time::NEVER } else { self.not_before };
         Some(sends.min(until)).filter(|at| *at != Time::NEVER)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::KafkaError;
+    use crate::ids::{BrokerEpoch, BrokerId, TopicPartition};
+    use crate::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse};
+
+    #[test]
+    fn not_controller_for_one_partition_repeats_the_request_after_a_backoff() {
+        let retry = Some(Time::ZERO + RETRY_BACKOFF);
+        for (error, next_send) in [(KafkaError::NotController, retry), (KafkaError::FencedLeaderEpoch, None)]
+        {
+            let request = AlterPartitionRequest {
+                broker: BrokerId(1),
+                broker_epoch: BrokerEpoch(1),
+                partitions: Vec::new(),
+            };
+            let mut channel = ControllerChannel::new(Channel::ToController);
+            channel.enqueue(request.into(), (), Time::NEVER);
+            channel.in_flight = Some(CallId(1));
+            let partitions = vec![(TopicPartition::new("t", 0), Err(error))];
+            let response = AlterPartitionResponse { error: None, partitions };
+            channel.on_response(CallId(1), &response.into(), Time::ZERO);
+            assert_eq!(channel.deadline(), next_send, "{error:?}");
+        }
     }
 }

@@ -16,7 +16,6 @@ use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::follower::fetcher_manager::Calls;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use crate::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse};
@@ -200,7 +199,7 @@ impl ToController {
             let to = sent(self.retried[which].as_ref(), call).expect("the request was found by this call id");
             let until = env.now + RECONNECT_BACKOFF;
             match answer {
-                Ok(response) if !is_not_controller(&response) => {
+                Ok(response) if !response.has_not_controller() => {
                     self.retried[which] = None;
                     return match response {
                         Response::AlterPartition(response) => Some(Heard::Altered(response)),
@@ -392,20 +391,6 @@ impl ToController {
     }
 }
 
-/// Returns whether the response contains NOT_CONTROLLER, at the top level or (from 3.3 on) for a partition.
-fn is_not_controller(response: &Response) -> bool {
-    let not_controller = Some(KafkaError::NotController);
-    match response {
-        Response::AlterPartition(response) => {
-            let of_partition =
-                |(_, result): &(_, Result<_, KafkaError>)| result.as_ref().err().copied() == not_controller;
-            response.error == not_controller || response.partitions.iter().any(of_partition)
-        }
-        Response::AllocateProducerIds(response) => response.block.as_ref().err().copied() == not_controller,
-        _ => false,
-    }
-}
-
 fn sent<R>(pending: Option<&PendingRequest<R>>, call: CallId) -> Option<NodeId> {
     match pending?.state {
         RequestState::Sent { to, call: sent, .. } if sent == call => Some(to),
@@ -416,6 +401,7 @@ fn sent<R>(pending: Option<&PendingRequest<R>>, call: CallId) -> Option<NodeId> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::KafkaError;
     use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, TopicPartition};
     use crate::messages::update_metadata::UpdateMetadataRequest;
     use crate::testing::TestEnv;
