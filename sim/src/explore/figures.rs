@@ -1,5 +1,5 @@
 //! The figures that a search reports beside its summary. A blind search has the worst client figures, each with the
-//! seed of its trial (random test run). A guided search has its progress instead.
+//! seed of its trial (random test run). A guided search has its progress and its unanalysed failures instead.
 
 use super::progress::Progress;
 use super::report::{number, trials};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 /// The figures of a set of trials. They do not depend on the order of the trials.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub(crate) struct SearchFigures {
     /// The progress of a guided search. `None` in a blind search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
+    /// The files of the failures that a guided search has saved without finding their causes, and what each violates.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    not_analysed: BTreeMap<String, Vec<String>>,
 }
 
 impl SearchFigures {
@@ -33,7 +37,7 @@ impl SearchFigures {
         SearchFigures {
             figures: figures.map(|(label, value)| (label.to_owned(), value, result.seed)).collect(),
             never_formed: never_formed.map(|reader| (reader.name, (1, result.seed))).collect(),
-            progress: None,
+            ..SearchFigures::default()
         }
     }
 
@@ -42,9 +46,16 @@ impl SearchFigures {
         SearchFigures { progress: Some(progress), ..SearchFigures::default() }
     }
 
+    /// Adds a failure that a guided search has saved in the file `path` without finding its cause.
+    pub fn add_not_analysed(&mut self, path: &Path, fails_by: &[&str]) {
+        let file = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        self.not_analysed.insert(file, fails_by.iter().map(ToString::to_string).collect());
+    }
+
     /// Adds the figures of other trials.
     pub fn add(&mut self, other: &SearchFigures) {
         other.progress.iter().for_each(|progress| self.progress.get_or_insert_default().add(progress));
+        self.not_analysed.extend(other.not_analysed.clone());
         for (label, value, seed) in &other.figures {
             match self.figures.iter_mut().find(|(own, ..)| own == label) {
                 Some(own) if (*value, Reverse(*seed)) > (own.1, Reverse(own.2)) => {
@@ -60,9 +71,16 @@ impl SearchFigures {
         }
     }
 
-    /// Formats a warning for each group that never formed, and a table of the figures that are not zero.
+    /// Formats the unanalysed failures, the progress, a warning for each group that never formed, and a table of the
+    /// figures that are not zero.
     pub fn text(&self) -> String {
-        let mut text = self.progress.as_ref().map(Progress::text).unwrap_or_default();
+        let mut text = String::new();
+        if !self.not_analysed.is_empty() {
+            let mut rows = vec![["NOT ANALYSED: run `trial why` on", "fails by"].map(str::to_owned).to_vec()];
+            rows.extend(self.not_analysed.iter().map(|(file, names)| vec![file.clone(), names.join(", ")]));
+            text += &format!("\n{}", table(&rows, &[]));
+        }
+        text.extend(self.progress.as_ref().map(Progress::text));
         for (group, (count, seed)) in &self.never_formed {
             let warning = format!(
                 "{group} NEVER FORMED in {} (first with seed {seed}), so its consumers were not tested there",
@@ -83,7 +101,11 @@ impl SearchFigures {
 
     /// Adds the figures to the JSON summary of a search.
     pub fn add_json(&self, summary: &mut Value) {
-        self.progress.iter().for_each(|progress| summary["guided"] = json!(progress));
+        if let Some(progress) = &self.progress {
+            summary["guided"] = json!(progress);
+            let failure = |(file, fails_by)| json!({ "file": file, "fails_by": fails_by });
+            summary["not_analysed"] = self.not_analysed.iter().map(failure).collect();
+        }
         let figure =
             |(label, value, seed): &(_, _, _)| json!({ "figure": label, "value": value, "seed": seed });
         summary["worst_client_figures"] = self.figures.iter().map(figure).collect();
@@ -101,7 +123,7 @@ mod tests {
         let trial = |seed, lag| SearchFigures {
             figures: vec![("lag".to_owned(), lag, seed), ("lost".to_owned(), 0, seed)],
             never_formed: (lag == 0).then(|| ("group g".to_owned(), (1, seed))).into_iter().collect(),
-            progress: None,
+            ..SearchFigures::default()
         };
         let mut all = [trial(1, 0), trial(2, 9), trial(3, 9), trial(4, 0)];
         for _ in 0..2 {

@@ -79,6 +79,19 @@ fn a_search_continues_from_the_corpus_of_all_parts() {
 }
 
 #[test]
+fn the_sum_lists_the_saved_failures_that_were_not_analysed() {
+    let directory = tempfile::tempdir().unwrap();
+    let part =
+        search(directory.path(), "--era 2.0.0 --profile durability --trials 40 --part 1/1").pop().unwrap();
+    let file = part["not_analysed"][0]["file"].as_str().expect("a failure was not analysed");
+    assert!(directory.path().join("found").join(file).is_file());
+    let sum: Value = serde_json::from_slice(&trial(directory.path(), "sum --format json").stdout).unwrap();
+    assert_eq!(sum["not_analysed"], part["not_analysed"]);
+    let sum = text(&trial(directory.path(), "sum").stdout);
+    assert!(sum.contains("NOT ANALYSED") && sum.contains(file), "{sum}");
+}
+
+#[test]
 fn a_corpus_of_another_search_or_a_damaged_one_is_refused_and_kept() {
     let directory = tempfile::tempdir().unwrap();
     let arguments = "--property bounds --trials 3 --corpus corpus";
