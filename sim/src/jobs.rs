@@ -189,21 +189,24 @@ pub fn timed<T>(job: impl FnOnce() -> T) -> (T, Duration) {
 pub struct Meter {
     bar: ProgressBar,
     budget: Duration,
+    /// The elapsed time at the first progress report.
+    started_at: Option<Duration>,
     shown: bool,
 }
 
 impl Meter {
     /// Creates the progress display for shrinking, which reduces a failing scenario to a smaller one. `budget` is the
-    /// time limit for shrinking.
+    /// time limit for shrinking. It starts at the first progress report, which follows the search for the cause.
     pub fn new(budget: Duration) -> Meter {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         bar.set_style(spinner());
-        Meter { bar, budget, shown: false }
+        Meter { bar, budget, started_at: None, shown: false }
     }
 
     /// Updates the spinner that shows the progress of shrinking a scenario. Returns false once the time limit for
     /// shrinking is reached.
     pub fn report_progress(&mut self, progress: &Progress) -> bool {
+        self.started_at.get_or_insert_with(|| self.bar.elapsed());
         if !self.shown && self.bar.elapsed() > PROGRESS_DELAY {
             self.shown = true;
             self.bar.set_draw_target(ProgressDrawTarget::stderr());
@@ -224,7 +227,7 @@ impl Meter {
 
     /// Returns whether the time limit for shrinking a failing scenario is reached.
     pub fn is_over(&self) -> bool {
-        self.bar.elapsed() >= self.budget
+        self.started_at.map_or(Duration::ZERO, |start| self.bar.elapsed() - start) >= self.budget
     }
 
     /// Returns the real time that has been spent on shrinking the failing scenario.
@@ -240,9 +243,20 @@ impl Meter {
 
 #[cfg(test)]
 mod tests {
-    use super::in_order;
+    use super::*;
     use crate::processors::Processors;
     use crate::why::crew::{Alone, Executor};
+
+    #[test]
+    fn the_budget_of_shrinking_starts_at_the_first_progress_report() {
+        let hour = Duration::from_secs(3600);
+        let mut meter = Meter { shown: true, ..Meter::new(hour) };
+        let progress = Progress { pass: "steps", tries: 1, steps: 1 };
+        meter.bar = meter.bar.with_elapsed(2 * hour);
+        assert!(meter.report_progress(&progress));
+        meter.bar = meter.bar.with_elapsed(4 * hour);
+        assert!(!meter.report_progress(&progress));
+    }
 
     #[test]
     fn parallel_and_sequential_executors_find_the_same_first_result() {

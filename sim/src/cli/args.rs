@@ -336,8 +336,8 @@ pub struct Shrink {
     /// The scenario to shrink, and the failure that the smaller scenario must still have.
     #[command(flatten)]
     pub failing: Failing,
-    /// The time limit for shrinking. The limit excludes the final runs of the shrunk scenario, in every Kafka release
-    /// and with 100 seeds. Only 20 seeds are used if shrinking stopped early.
+    /// The time limit for shrinking. It excludes the search for the failure's cause, and the final runs of the shrunk
+    /// scenario, in every Kafka release and with 100 seeds. Only 20 seeds are used if shrinking stopped early.
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = time)]
     pub budget: Duration,
     /// The maximum number of smaller candidate scenarios to try while shrinking.
