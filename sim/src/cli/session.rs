@@ -273,7 +273,7 @@ impl Session {
         match lifted(&[&smaller, journal], &failure) {
             Ok((case, failure)) => {
                 say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
-                let steps = case.plan.steps.len();
+                let steps = crate::shrink::executed_steps(&case.plan);
                 super::shrink::shrink_case((case, Some(failure), steps), arguments, out)
             }
             Err(reason) => {

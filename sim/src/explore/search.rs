@@ -4,7 +4,7 @@
 use super::coverage::Coverage;
 use super::trial::{Outcome, Question};
 use crate::checkers::transactions::Count;
-use crate::scenario::step::Step;
+use crate::shrink::executed_steps;
 use crate::why::cure::Cause;
 use crate::world::World;
 use std::collections::BTreeMap;
@@ -127,7 +127,7 @@ impl Summary {
         // The summary groups failing test runs by their causes. List no causes for a run if any of its failures has an
         // unknown cause. This separates it from the runs whose causes are all known.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
-        let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
+        let plan = Shortest { trials: 1, steps: executed_steps(&failure.scenario) as u64, seed, file: None };
         one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);
         one
     }
@@ -170,11 +170,6 @@ fn merge<K: Ord + Clone, V: Clone>(
     for (key, value) in other {
         own.entry(key.clone()).and_modify(|own| add(own, value)).or_insert_with(|| value.clone());
     }
-}
-
-fn length(steps: &[Step]) -> u64 {
-    let within = |step: &Step| if let Step::When(when) = step.bare() { length(&when.steps) } else { 0 };
-    steps.iter().map(|step| 1 + within(step)).sum()
 }
 
 /// A determinism failure: two runs of the same generated scenario with the same seed differ.

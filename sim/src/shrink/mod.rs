@@ -125,13 +125,17 @@ impl Shrunk {
     }
 }
 
-/// Returns the number of steps in a scenario, without the remarks, questions and answers that only add text.
+/// Returns the number of steps in a scenario, including those inside a `when`. Remarks, questions and answers only add
+/// text, and are not counted.
 pub(crate) fn executed_steps(scenario: &Scenario) -> usize {
-    scenario
-        .steps
-        .iter()
-        .filter(|step| !matches!(step, Step::Say(_) | Step::Ask(_) | Step::Answer(_)))
-        .count()
+    fn count(step: &Step) -> usize {
+        match step.bare() {
+            Step::Say(_) | Step::Ask(_) | Step::Answer(_) => 0,
+            Step::When(when) => 1 + when.steps.iter().map(count).sum::<usize>(),
+            _ => 1,
+        }
+    }
+    scenario.steps.iter().map(count).sum()
 }
 
 /// The number of seeds with which the shrunk scenario is tested.
