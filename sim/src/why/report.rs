@@ -103,15 +103,15 @@ fn line(told: &Told, width: usize) -> String {
         format!("   rule {kafka_behaviour_name}: {value_in_this_run}")
     });
     let (time_ms, node_name, event_text) = (told.at.millis(), &told.who, &told.text);
+    let is_violation = told.text.starts_with("VIOLATED");
     let text = match told.who.is_empty() {
         true => {
-            let dashes =
-                if told.event.is_none() && !told.text.starts_with("VIOLATED") { "── " } else { "" };
+            let dashes = if told.event.is_none() && !is_violation { "── " } else { "" };
             format!("{time_ms:>6}  {dashes}{event_text}{deciding_behaviour}")
         }
         false => format!("{time_ms:>6}  {node_name:<width$}  {event_text}{deciding_behaviour}"),
     };
-    match text.chars().count() > 2 * PAGE {
+    match !is_violation && text.chars().count() > 2 * PAGE {
         true => text.chars().take(2 * PAGE).chain(['…']).collect(),
         false => text,
     }
@@ -245,6 +245,12 @@ pub(crate) fn in_words(step: &Step) -> String {
     }
 }
 
+/// Returns the height of each column of the chart, in percent: the mean probability of the points that share it.
+fn columns(chances: &[Chance]) -> Vec<u32> {
+    let mean = |points: &[Chance]| points.iter().map(Chance::percent).sum::<u32>() / points.len() as u32;
+    chances.chunks(chances.len().div_ceil(COLUMNS).max(1)).map(mean).collect()
+}
+
 /// Plots the probability of the failure as a bar chart, with one column per point in time.
 fn plot(why: &Why) -> Vec<String> {
     let chances = &why.chances;
@@ -254,10 +260,7 @@ fn plot(why: &Why) -> Vec<String> {
          {seed_count} seeds each)",
         point_count = chances.len()
     )];
-    let every = chances.len().div_ceil(COLUMNS).max(1);
-    // If several points in time share a column of the chart, plot the highest probability.
-    let columns: Vec<u32> =
-        chances.chunks(every).map(|chunk| chunk.iter().map(Chance::percent).max().unwrap_or(0)).collect();
+    let columns = columns(chances);
     // If the failure probability is 100 % at every point, the chart needs only one row.
     let is_flat = columns.iter().all(|percent| *percent == 100);
     let rows = if is_flat { 1 } else { ROWS };
@@ -377,6 +380,13 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
 mod tests {
     use super::*;
     use kafka::time::Time;
+
+    #[test]
+    fn the_chart_shows_a_rise_within_its_first_column() {
+        let chance =
+            |index| Chance { at: Time(0), events: 0, step: 0, failed: u32::from(index > 0), futures: 1 };
+        assert_eq!(columns(&Vec::from_iter((0..2 * COLUMNS).map(chance)))[..2], [50, 100]);
+    }
 
     #[test]
     fn a_rise_is_attributed_to_one_step_only_if_it_lies_within_that_step() {
