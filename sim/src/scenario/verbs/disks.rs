@@ -207,6 +207,7 @@ impl Fault {
                 format!("the disk of {node} works again"),
                 vec![DiskFault::Broken(false), DiskFault::Full(false)],
             ),
+            Fault::Slow(1) => (format!("the disk of {node} runs at normal speed"), vec![DiskFault::Slow(1)]),
             Fault::Slow(factor) => {
                 (format!("the disk of {node} is {factor} times slower"), vec![DiskFault::Slow(*factor)])
             }

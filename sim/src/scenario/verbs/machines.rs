@@ -72,7 +72,10 @@ impl Verb<SlowCpu> for verb::SlowCpu {
 
     fn act(slow: &SlowCpu, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.find(&slow.node, &at.argument.key("node"))?;
-        run.heading(&format!("the CPU of {node_name} is {factor} times slower", factor = slow.factor));
+        run.heading(&match slow.factor {
+            1 => format!("the CPU of {node_name} runs at normal speed"),
+            factor => format!("the CPU of {node_name} is {factor} times slower"),
+        });
         run.world.slow_cpu(node, slow.factor);
         Ok(())
     }
