@@ -289,6 +289,7 @@ impl<'a> Search<'a> {
         self.by_kip_447(&changes)
             .or_else(|| self.by_flaw_with(Evidence::TombstoneMissed, &known))
             .or_else(|| self.by_flaw_with(Evidence::TruncationUndone, &known))
+            .or_else(|| self.by_flaw_with(Evidence::PositionOfDeletedTopic, &known))
             .or_else(|| self.by_deleted_records(&changes, &known))
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
             .or_else(|| self.by_several_flaws(&changes, newest, known))
@@ -390,7 +391,8 @@ impl<'a> Search<'a> {
     /// Checks whether a run fails because of the known Kafka bug with this evidence.
     ///
     /// This is for bugs that another fix would hide: a change that shifts when tombstones expire hides a missed
-    /// tombstone, and flushing the page cache hides an unflushed truncation.
+    /// tombstone, and flushing the page cache hides an unflushed truncation. A change that makes a new topic grow more
+    /// slowly hides a consumer position that was kept from a deleted topic.
     fn by_flaw_with(&self, evidence: Evidence, known: &[&'static Known]) -> Option<FixingChanges> {
         self.without_shown_flaw(&[evidence], known).filter(|cure| self.is_confirmed(cure))
     }

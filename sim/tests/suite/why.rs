@@ -223,3 +223,10 @@ fn a_lost_record_is_not_the_subject_of_a_liveness_violation() {
     let liveness = why_of_text(UNRELATED_LOSS, "4.4", &["--property", "isr-refills"]);
     assert!(liveness.contains("VIOLATED isr-refills") && !liveness.contains("last copy"), "{liveness}");
 }
+
+#[test]
+fn a_producer_rule_is_not_the_cause_of_a_position_from_a_deleted_topic() {
+    let question = trial::explore::trial::Question::read("3.1.0", &[], "clients", &[]).unwrap();
+    let attribution = question.attributed_trial(40_001_103).failure.unwrap().attribution.unwrap();
+    assert_eq!(attribution.causes(), [&Cause::Known("kept-position")]);
+}
