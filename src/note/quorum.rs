@@ -125,6 +125,13 @@ notes! {
             /// The deleted topic.
             topic: Topic,
         },
+        /// The controller rejects a broker heartbeat with `STALE_BROKER_EPOCH`.
+        HeartbeatRejected {
+            /// The broker that sent the heartbeat.
+            broker: BrokerId,
+            /// The broker epoch in the heartbeat.
+            epoch: BrokerEpoch,
+        },
     }
 }
 

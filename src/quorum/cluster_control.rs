@@ -182,6 +182,7 @@ impl QuorumController {
     ) -> ControllerResult {
         let broker = request.broker;
         if let Err(error) = self.check_epoch(broker, request.epoch) {
+            env.note(|| Note::Quorum(QuorumNote::HeartbeatRejected { broker, epoch: request.epoch }));
             let response = BrokerHeartbeatResponse { state: Err(error) }.into();
             return ControllerResult { records: Vec::new(), response };
         }

@@ -179,6 +179,12 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             };
             Wording { once: true, ..controller_line(text) }
         }
+        QuorumNote::HeartbeatRejected { broker, epoch } => {
+            let broker = scene.broker(*broker);
+            let text =
+                format!("rejects a heartbeat of {broker} with broker epoch {epoch}: STALE_BROKER_EPOCH");
+            Wording { once: true, ..controller_line(text) }
+        }
         QuorumNote::BrokerFenced { broker, fenced: true } => {
             let broker = scene.broker(*broker);
             controller_line(format!("fences {broker}: that broker cannot be a leader"))
