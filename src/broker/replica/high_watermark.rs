@@ -1,17 +1,16 @@
 //! Advances a leader's high watermark, and completes the delayed requests that wait for it
 //! (`Partition.maybeIncrementLeaderHW`). [`super::leader`] computes the value.
 
-use crate::broker::replica::replica_manager::{ReplicaManager, is_serving};
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::ids::TopicPartition;
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
-use std::sync::Arc;
 
 impl ReplicaManager {
     /// Recomputes a leader's high watermark (`maybeIncrementLeaderHW`). Returns whether it advanced.
     pub(in crate::broker) fn raise_high_watermark(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> bool {
         let rules = &self.era.rules;
-        let Some(partition) = self.partitions.get_mut(tp) else { return false };
+        let Some(partition) = self.partition(tp) else { return false };
         let Some(leader) = partition.leader() else { return false };
         if !rules
             .high_watermark
@@ -22,7 +21,7 @@ impl ReplicaManager {
         let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
         let own = self.config.id;
         let may_enter = |follower| {
-            let is_live = is_serving(&self.metadata, &self.stopping_brokers, follower);
+            let is_live = leader.follower(follower).is_some_and(|remote| self.is_live_follower(remote));
             rules.barred_follower.is_awaited(rules.isr_admission.is_eligible(is_live))
         };
         let by = (rules.high_watermark, rules.planted);
@@ -31,7 +30,7 @@ impl ReplicaManager {
         assert!(to <= end, "{tp}: the new high watermark {to} is above the leader's log end offset {end}");
         if to <= from || partition.lost_high_watermark {
             if to < from && rules.planted.lets_high_watermark_fall() {
-                let partition = Arc::make_mut(partition);
+                let partition = self.partition_mut(tp).expect("the broker leads the partition");
                 partition.high_watermark = partition.bounded(to);
                 env.mark(tp);
             }
@@ -44,7 +43,7 @@ impl ReplicaManager {
             let decided = (!forgotten.is_empty()).then(|| Decided::by(rules.leaving_members));
             Note::Replica(tp, ReplicaNote::HighWatermarkAdvanced { from, to, isr, forgotten, decided })
         });
-        Arc::make_mut(partition).high_watermark = to;
+        self.partition_mut(tp).expect("the broker leads the partition").high_watermark = to;
         env.mark(tp);
         true
     }

@@ -21,9 +21,9 @@
 //! - A fetch gets a normal response even if the ISR expansion that it caused throws an exception in Kafka.
 //! - Controller requests that wait for the lock are queued by the broker's control plane, not by this module.
 
-use crate::broker::replica::leader::{IsrProposal, LeaderState};
+use crate::broker::replica::leader::{IsrProposal, LeaderState, RemoteReplica};
 use crate::broker::replica::partition::Partition;
-use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey, is_serving};
+use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
@@ -116,11 +116,7 @@ impl ReplicaManager {
             return false;
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
-        // A follower that restarted after it sent this fetch may have lost records. To detect a restart, compare the
-        // broker epoch in the fetch with the follower's current broker epoch.
-        let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
-        let is_serving = is_serving(&self.metadata, &self.stopping_brokers, follower);
-        let is_live = (is_serving && is_same) || planted.admits_the_dead();
+        let is_live = self.is_live_follower(remote) || planted.admits_the_dead();
         let epoch_start =
             if planted.ignores_the_epoch_start() { partition.high_watermark } else { leader.epoch_start };
         let admitted = rule.is_eligible(is_live)
@@ -131,6 +127,14 @@ impl ReplicaManager {
         }
         let proposal = IsrProposal::expand(&leader.isr, follower);
         self.propose_isr(tp, proposal, env)
+    }
+
+    /// Returns whether a follower's broker is live, is not in a controlled shutdown, and still has the broker epoch of
+    /// its last fetch (`isReplicaIsrEligible`). A broker that has restarted since that fetch may have lost records.
+    pub(super) fn is_live_follower(&self, remote: &RemoteReplica) -> bool {
+        self.metadata.live_broker(remote.broker).is_some()
+            && !self.stopping_brokers.contains(&remote.broker)
+            && remote.life.is_none_or(|epoch| self.broker_epochs.get(&remote.broker) == Some(&epoch))
     }
 
     /// Runs the periodic check that removes lagging followers from ISRs (`maybeShrinkIsr`).

@@ -180,11 +180,6 @@ pub struct LoadReport {
     pub partitions: usize,
 }
 
-/// Returns whether a broker is live and is not in a controlled shutdown.
-pub(super) fn is_serving(metadata: &MetadataCache, stopping: &[BrokerId], broker: BrokerId) -> bool {
-    metadata.live_broker(broker).is_some() && !stopping.contains(&broker)
-}
-
 impl ReplicaManager {
     /// Creates a replica manager without replicas.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>) -> ReplicaManager {
