@@ -1,6 +1,6 @@
 //! Sends a broker's requests to the active controller (`NodeToControllerChannelManager`).
 //!
-//! Each channel has its own connection and one request in flight at a time. The broker's Raft client says which node is
+//! Each channel has one connection and one request in flight at a time. The broker's Raft client says which node is
 //! the active controller. While no leader is known, the channel checks again every 100 ms. After a disconnect or
 //! NOT_CONTROLLER, the request is resent to the current controller, so it may be applied twice.
 
@@ -25,8 +25,8 @@ pub(super) struct ControllerChannel<T> {
     queue: VecDeque<PendingRequest<T>>,
     in_flight: Option<CallId>,
     not_before: Time,
-    /// Whether the channel has started to connect, and is waiting for the `Connected` event.
-    is_connecting: bool,
+    /// Whether the channel waits for its connection to be established, or to have no request in flight.
+    awaits_connection: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -47,7 +47,7 @@ impl<T> ControllerChannel<T> {
             queue: VecDeque::new(),
             in_flight: None,
             not_before: Time::ZERO,
-            is_connecting: false,
+            awaits_connection: false,
         }
     }
 
@@ -84,7 +84,7 @@ impl<T> ControllerChannel<T> {
         };
         let route = Route { node, channel: self.channel };
         let readiness = network.ready(route, env);
-        self.is_connecting = readiness == Readiness::Waiting;
+        self.awaits_connection = readiness == Readiness::Waiting;
         match readiness {
             Readiness::Ready => {
                 // A request fails with UNSUPPORTED_VERSION if the controller's Kafka release does not have its API.
@@ -140,7 +140,7 @@ impl<T> ControllerChannel<T> {
     /// Returns the next time at which a request must be sent or expired.
     pub fn deadline(&self) -> Option<Time> {
         let until = self.expires_at()?;
-        let waits = self.in_flight.is_some() || self.is_connecting;
+        let waits = self.in_flight.is_some() || self.awaits_connection;
         let sends = if waits { Time::NEVER } else { self.not_before };
         Some(sends.min(until)).filter(|at| *at != Time::NEVER)
     }

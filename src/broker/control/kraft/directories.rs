@@ -6,8 +6,8 @@
 //! - Heartbeats name the directories that have failed since the registration (rule `offline-directory`). The failure of
 //!   the directory that contains the metadata log halts the broker.
 
+use super::KRaftControl;
 use super::lifecycle::Phase;
-use super::{KRaftControl, RequestKind};
 use crate::broker::data_plane::DataPlane;
 use crate::ids::{BrokerEpoch, DirectoryId, TopicId, TopicPartition};
 use crate::log::meta_properties;
@@ -168,7 +168,7 @@ impl KRaftControl {
             partitions.truncate(MAX_ASSIGNMENTS);
             let request =
                 AssignReplicasToDirsRequest { broker: data.config.id, epoch, directory, partitions };
-            self.own_requests.enqueue(request.into(), RequestKind::Directories, Time::NEVER);
+            self.directory_assignments.enqueue(request.into(), (), Time::NEVER);
         }
     }
 

@@ -11,7 +11,8 @@
 //! A node can be both broker and controller (`process.roles=broker,controller`). Both then read the log through the
 //! same [`RaftClient`], which is a voter. Such a process shuts down its broker first, then its controller.
 //!
-//! Left out: Envelope (admin requests are forwarded unwrapped).
+//! Left out: Envelope (admin requests are forwarded unwrapped), and the separate connection for AssignReplicasToDirs.
+//! That request has its own queue, but uses the connection of AlterPartition.
 
 mod clean_stop;
 mod controller_channel;
@@ -64,15 +65,6 @@ const FORWARDING_TIMEOUT: Micros = Micros::from_millis(60_000);
 /// last one still waits, so the number of connections does not bound them.
 const MAX_FORWARDED: usize = 1_000;
 
-/// The kinds of request that a broker sends to the KRaft controller on its own behalf. Registration and heartbeats are
-/// handled separately.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum RequestKind {
-    AlterPartition,
-    ProducerIds,
-    Directories,
-}
-
 /// The client that waits for the response to a forwarded request. `None` if the broker made the request itself.
 type WaitingClient = Option<ReplyTo>;
 
@@ -101,7 +93,9 @@ pub(in crate::broker) struct KRaftControl {
     changes: Changes,
     configs: Configs,
     heartbeats: ControllerChannel<()>,
-    own_requests: ControllerChannel<RequestKind>,
+    directory_assignments: ControllerChannel<()>,
+    alter_partition: ControllerChannel<()>,
+    /// The forwarded admin requests, and the broker's own CreateTopics and AllocateProducerIds requests.
     forwarded: ControllerChannel<WaitingClient>,
 }
 
@@ -149,7 +143,8 @@ impl KRaftControl {
             changes: Changes::default(),
             configs: Configs::new(era, config),
             heartbeats: ControllerChannel::new(Channel::Heartbeat),
-            own_requests: ControllerChannel::new(Channel::ToController),
+            directory_assignments: ControllerChannel::new(Channel::ToController),
+            alter_partition: ControllerChannel::new(Channel::ToController),
             forwarded: ControllerChannel::new(Channel::Forwarding),
         }
     }
@@ -326,28 +321,25 @@ impl KRaftControl {
         if self.heartbeats.on_response(call, &response, env.now).is_some() {
             return self.on_lifecycle_response(response, data, env);
         }
-        if let Some(kind) = self.own_requests.on_response(call, &response, env.now) {
-            match (kind, response) {
-                (RequestKind::AlterPartition, Response::AlterPartition(answer)) => {
-                    data.replicas.on_alter_partition_answer(Ok(answer), env);
+        if self.directory_assignments.on_response(call, &response, env.now).is_some()
+            || self.alter_partition.on_response(call, &response, env.now).is_some()
+        {
+            return match response {
+                Response::AssignReplicasToDirs(answer) => self.on_assigned(&answer, env.now),
+                Response::AlterPartition(answer) => data.replicas.on_alter_partition_answer(Ok(answer), env),
+                other => {
+                    unreachable!("a directory assignment or ISR change got a {:?} response", other.api())
                 }
-                (RequestKind::ProducerIds, Response::AllocateProducerIds(answer)) => {
-                    data.producer_ids.on_block(answer.block.ok(), env);
-                }
-                (RequestKind::Directories, Response::AssignReplicasToDirs(answer)) => {
-                    self.on_assigned(&answer, env.now);
-                }
-                (kind, other) => {
-                    unreachable!("the request for {kind:?} got a {:?} response", other.api())
-                }
-            }
-            return;
+            };
         }
-        if let Some(Some(reply_to)) = self.forwarded.on_response(call, &response, env.now) {
+        let Some(client) = self.forwarded.on_response(call, &response, env.now) else { return };
+        if let Some(reply_to) = client {
             if let Response::CompleteCreateTopics(response) = &mut response {
                 response.list_configs(&self.config_describer(data));
             }
             env.reply(reply_to, response);
+        } else if let Response::AllocateProducerIds(answer) = response {
+            data.producer_ids.on_block(answer.block.ok(), env);
         }
     }
 
@@ -413,6 +405,9 @@ impl KRaftControl {
                 Some(reply_to) if request.is_from_real_client() => env.reply(reply_to, timed_out(&request)),
                 // A simulated admin tool gets a disconnect instead of an error response, and then retries.
                 Some(reply_to) => env.push(Effect::HangUp { connection: reply_to.connection }),
+                None if matches!(request, Request::AllocateProducerIds(_)) => {
+                    data.producer_ids.on_block(None, env)
+                }
                 None => {}
             }
         }
@@ -426,9 +421,10 @@ impl KRaftControl {
             self.controller.as_ref().and_then(|controller| controller.deadline()),
             Some(self.network.deadline(Time::ZERO)),
             self.heartbeats.deadline(),
-            self.own_requests.deadline(),
+            self.directory_assignments.deadline(),
+            self.alter_partition.deadline(),
             self.forwarded.deadline(),
-            Some(self.assigns_at).filter(|_| self.own_requests.is_idle()),
+            Some(self.assigns_at).filter(|_| self.directory_assignments.is_idle()),
         ];
         deadlines.into_iter().flatten().min().filter(|at| *at != Time::NEVER)
     }
@@ -472,7 +468,8 @@ impl KRaftControl {
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
             self.heartbeats.on_lost(call, env.now);
-            self.own_requests.on_lost(call, env.now);
+            self.directory_assignments.on_lost(call, env.now);
+            self.alter_partition.on_lost(call, env.now);
             self.forwarded.on_lost(call, env.now);
         }
         if self.controller.is_some() {
@@ -492,7 +489,7 @@ impl KRaftControl {
             match (wish, epoch) {
                 (ControlPlaneRequest::ProducerIds, Some(epoch)) => {
                     let request = AllocateProducerIdsRequest { broker: data.config.id, epoch };
-                    self.own_requests.enqueue(request.into(), RequestKind::ProducerIds, Time::NEVER);
+                    self.forwarded.enqueue(request.into(), None, env.now + FORWARDING_TIMEOUT);
                 }
                 (ControlPlaneRequest::InternalTopic(topic), _) => {
                     self.create_internal_topic(topic, data, env)
@@ -503,19 +500,20 @@ impl KRaftControl {
                 }
             }
         }
-        if let Some(epoch) = epoch.filter(|_| self.own_requests.is_idle()) {
+        if let Some(epoch) = epoch.filter(|_| self.directory_assignments.is_idle()) {
             self.assign_directories(epoch, data, env.now);
         }
         if let Some(epoch) = epoch
-            && self.own_requests.is_idle()
+            && self.alter_partition.is_idle()
             && let Some(request) = data.replicas.take_alter_partition_request(epoch)
         {
-            self.own_requests.enqueue(request.into(), RequestKind::AlterPartition, Time::NEVER);
+            self.alter_partition.enqueue(request.into(), (), Time::NEVER);
         }
         self.maybe_send_heartbeat(data, env);
         let controller = self.raft.election().leader.and_then(|leader| self.quorum.node(leader));
         self.heartbeats.poll(controller, &mut self.network, env);
-        self.own_requests.poll(controller, &mut self.network, env);
+        self.directory_assignments.poll(controller, &mut self.network, env);
+        self.alter_partition.poll(controller, &mut self.network, env);
         self.forwarded.poll(controller, &mut self.network, env);
     }
 
@@ -566,7 +564,7 @@ impl KRaftControl {
 
     fn create_internal_topic(&mut self, which: InternalTopic, data: &DataPlane, env: &mut Env<'_>) {
         if let Some((topic, placement, settings)) = data.internal_topic(which)
-            && self.forwarded.is_idle()
+            && self.forwarded.requests().all(|pending| matches!(pending, Request::AllocateProducerIds(_)))
         {
             let request = CreateTopicsRequest { topic, placement, settings };
             self.forwarded.enqueue(request.into(), None, env.now + FORWARDING_TIMEOUT);
