@@ -626,12 +626,14 @@ fn fate(
             .map(|d| d.name()),
     };
     let damaged = ghost.replicas.iter().find(|seen| seen.alive && has_damaged_copy(ghost, seen, &batch));
-    let how = match ghost.last_drop(&batch) {
-        _ if damaged.is_some() && copies.is_empty() => {
-            let node = damaged.map_or("a broker", |seen| nodes.name(seen.node));
-            format!("the record's last copy, on {node}, fails its CRC check")
+    let how = match (damaged, ghost.down_with_data_loss(&batch), ghost.last_drop(&batch)) {
+        (Some(seen), ..) if copies.is_empty() => {
+            format!("the record's last copy, on {}, fails its CRC check", nodes.name(seen.node))
         }
-        Some(drop) => {
+        (_, Some(node), _) if copies.is_empty() => {
+            format!("{} is down, and the record is not on its disk", nodes.name(node))
+        }
+        (.., Some(drop)) => {
             format!(
                 "{broker} dropped the record at {time} ms due to {cause}",
                 broker = nodes.name(drop.node),
@@ -639,8 +641,8 @@ fn fate(
                 cause = drop.why
             )
         }
-        None if copies.is_empty() => "no replica has the record".to_owned(),
-        None => "the current leader never had the record's batch".to_owned(),
+        _ if copies.is_empty() => "no replica has the record".to_owned(),
+        _ => "the current leader never had the record's batch".to_owned(),
     };
     Fate::Lost { declared, how }
 }

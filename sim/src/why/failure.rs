@@ -124,6 +124,11 @@ impl Failure {
         let history = &result.world.checks.history;
         let (partition, batch) = self.about(result)?;
         let ghost = history.get(partition)?;
+        if ghost.down_with_data_loss(&batch).is_some()
+            && result.audit.lost().any(|(record, _)| record.batch == Some(batch) && record.copies.is_empty())
+        {
+            return Some("a power loss or disk damage".into());
+        }
         ghost.last_drop(&batch).map(|drop| Arc::clone(&drop.why))
     }
 

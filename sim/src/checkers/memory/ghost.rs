@@ -470,82 +470,22 @@ impl CommittedLog {
         self.lowest_minimum = self.lowest_minimum.min(minimum);
     }
 
-    /// Returns why this partition may currently lose data without a violation, or `None` if it may not. The reason is
-    /// an unclean election, or a power loss on at least `min.insync.replicas` machines. If `min.insync.replicas` has
-    /// changed during the run, its lowest value applies.
-    pub fn declared(&self) -> Option<Declared> {
-        self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
-    }
-
-    /// Returns the reason, if any, for which the record at `offset` may now be lost without a violation. The reason is
-    /// an unclean election or a power loss. Also works for a record that is already lost.
-    pub fn declared_at(&self, offset: Offset) -> Option<Declared> {
-        let covers = |old: &Committed| old.batch.base_offset <= offset && offset <= old.batch.last_offset;
-        let index = self.committed.partition_point(|old| old.batch.last_offset < offset);
-        let committed = self.committed.get(index).filter(|old| covers(old));
-        let known = committed.or_else(|| self.lost.iter().rev().map(|(old, _)| old).find(|old| covers(old)));
-        self.declared_of(known.map_or(self.min_insync_replicas, |old| old.minimum))
-    }
-
-    /// Returns the reason, if any, for which a record may now be lost without a violation. `minimum` is the value that
-    /// `min.insync.replicas` had when the record was committed.
-    fn declared_of(&self, minimum: usize) -> Option<Declared> {
-        if self.unclean_pending {
-            Some(Declared::UncleanElection)
-        } else if self.lossy.len() >= minimum.max(1) {
-            Some(Declared::PowerLoss)
-        } else {
-            None
-        }
-    }
-
-    /// Returns whether the partition ever had an unclean election, or a loss of committed records that was allowed.
-    #[inline]
-    pub fn has_declared_loss(&self) -> bool {
-        self.unclean.is_some()
-            || !self.lost.is_empty() && self.lost.iter().any(|(_, declared)| declared.is_some())
-    }
-
-    /// Returns why this batch may be lost without a violation, or `None` if it may not. The possible reasons are:
+    /// Returns a node that had this batch, lost power or had its disk damaged, and has not restarted. If the node has
+    /// lost the batch, [`CommittedLog::drops`] shows that only after the restart.
     ///
-    /// - An unclean election or a power loss currently allows the partition to lose data.
-    /// - At least `min.insync.replicas` machines lost the batch earlier, even if they have since recovered.
-    /// - The batch was committed only by a leader that an unclean election had already replaced.
-    pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
-        let by_deposition = || self.is_of_a_deposed_leader(batch).then_some(Declared::UncleanElection);
-        self.excuse_of(batch, self.minimum_of(batch)).or_else(by_deposition)
-    }
-
-    /// Returns whether the loss of this batch is allowed because at least `min.insync.replicas` machines lost power. If
-    /// the batch was lost in such a power failure, the result stays true after the machines have recovered.
-    pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
-        self.excuse(batch) == Some(Declared::PowerLoss)
-            || self
-                .lost
-                .iter()
-                .any(|(old, declared)| old.batch == *batch && *declared == Some(Declared::PowerLoss))
+    /// Returns `None` if a replica that was not deleted has dropped the batch, because that drop may be the later loss.
+    pub(crate) fn down_with_data_loss(&self, batch: &BatchInfo) -> Option<NodeId> {
+        if self.last_drop(batch).is_some_and(|drop| !self.was_deleted(drop.node, LeaderEpoch::NONE)) {
+            return None;
+        }
+        let mut down = self.replicas.iter().filter(|seen| !seen.alive && self.lossy.contains(&seen.node));
+        down.find(|seen| find(&seen.batches, batch.base_offset) == Some(batch)).map(|seen| seen.node)
     }
 
     /// Returns whether the replica on `node` was deleted in leader epoch `epoch` or later. A deletion counts only if
     /// the replica had already been removed from the partition's assignment or ISR.
     pub fn was_deleted(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.has_left.iter().any(|(left, when)| *left == node && *when >= epoch)
-    }
-
-    fn excuse_of(&self, batch: &BatchInfo, minimum: usize) -> Option<Declared> {
-        let by_power = || {
-            let lost = self.drops.iter().filter(|drop| drop.by_loss && drop.batch == *batch);
-            let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect();
-            (machines.len() >= minimum.max(1)).then_some(Declared::PowerLoss)
-        };
-        self.declared_of(minimum).or_else(by_power)
-    }
-
-    /// Returns `min.insync.replicas` at the time when a batch was committed, or the current value if it never was.
-    fn minimum_of(&self, batch: &BatchInfo) -> usize {
-        let committed = self.committed_at(batch.base_offset).filter(|old| old.batch == *batch);
-        let lost = || self.lost.iter().rev().map(|(old, _)| old).find(|old| old.batch == *batch);
-        committed.or_else(lost).map_or(self.min_insync_replicas, |old| old.minimum)
     }
 
     /// Changes the checkers' list of committed batches to match a replica's log, starting at list index `from`.

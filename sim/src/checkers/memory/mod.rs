@@ -1,6 +1,7 @@
 //! The state that the checkers have observed: replicas, the committed log of each partition, groups and transactions.
 
 pub mod agreements;
+mod allowed_loss;
 pub(in crate::checkers) mod clocks;
 pub(in crate::checkers) mod contents;
 mod deleted_topics;

@@ -53,7 +53,10 @@ pub(in crate::checkers) fn on_leader_without(
 }
 
 fn report(lost: &Committed, ghost: &CommittedLog, context: &mut Context<'_>) {
-    let name = context.ledger.name(ghost.partition, &lost.batch);
+    let name = match context.ledger.send_of(ghost.partition, &lost.batch) {
+        Some(_) => context.ledger.name(ghost.partition, &lost.batch),
+        None => "the record".to_owned(),
+    };
     let (partition, offset) = (ghost.partition, lost.batch.base_offset);
     context.find(&INFO, ghost, offset, || {
         vec![format!(
