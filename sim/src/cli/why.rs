@@ -12,7 +12,7 @@ use crate::why::Support;
 use crate::why::case::Case;
 use crate::why::chances::chances;
 use crate::why::failure::Failure;
-use crate::why::otherwise::{needed, rules, steps};
+use crate::why::otherwise::{rules, steps, sufficient};
 use crate::why::report::{Why, supported_data, supported_text};
 use crate::why::slice::slice;
 
@@ -41,7 +41,7 @@ pub fn analyse(
         diagnosed.map_err(|problem| problem.help(arguments.failing.place()))?;
     let budget = Case::budget(events);
     let steps = steps(&case, &failure, budget, &Processors);
-    let slice = slice(&case, &failure, &needed(&steps))?;
+    let slice = slice(&case, &failure, &sufficient(&case, &failure, budget, &steps))?;
     let rules = rules(&case, &failure, budget, &Processors);
     let chances = match arguments.futures {
         0 => Vec::new(),

@@ -141,16 +141,16 @@ impl Run<'_> {
     /// after every event, and returns the first evidence that it finds.
     ///
     /// The search includes one event after the violation. If a scenario step such as a restart caused the violation,
-    /// the step's effect is not visible until that event.
+    /// the step's effect is not visible until that event, or until the end of the run.
     fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
-        self.case.watched(self.budget, &mut |world: &World| {
+        let gone = self.case.watched(self.budget, &mut |world: &World| {
             let counts = world.now() <= self.until || !was_seen;
             was_seen = world.checks.violations().iter().any(|violation| violation.at >= self.until);
             found = counts.then(|| look(world)).flatten();
             found.is_none() && counts
-        });
-        found
+        })?;
+        found.or_else(|| (!was_seen).then(|| look(&gone.result.world)).flatten())
     }
 
     /// Repeats the failing run, and returns the state of the simulation just after the violation. That state shows
@@ -166,15 +166,29 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
     let missing = violation.filter(|violation| OF_A_MISSING_RECORD.contains(&violation.property));
     let is_evidence = |ghost: &CommittedLog, drop: &Drop| {
         let batch = drop.batch;
-        let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
-            || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
+        let is_lost = ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
+        let was_committed =
+            is_lost || ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch);
         // Check that the batch lost in the power failure can explain the violation. If a record is missing, the batch
         // must be in the same partition and start at or before that record. An earlier batch counts, because the
         // records after a lost batch are also lost or replaced.
         let is_related = missing.is_none_or(|missing| {
             missing.partition == ghost.partition && batch.base_offset <= missing.offset
         });
-        drop.by_loss && drop.at <= until && was_committed && is_related
+        // An allowed loss is due to a flaw only if a leader lacked the batch while another replica still had it.
+        let had_other_copy = || {
+            let is_later_removal =
+                |other: &Drop| other.batch == batch && !other.by_loss && other.at >= drop.at;
+            let mut intact =
+                ghost.replicas.iter().filter(|seen| seen.alive || !ghost.lossy.contains(&seen.node));
+            ghost.drops.iter().any(is_later_removal)
+                || intact.any(|seen| seen.batches.iter().any(|own| *own == batch))
+        };
+        drop.by_loss
+            && drop.at <= until
+            && was_committed
+            && is_related
+            && (violation.is_some() || is_lost && had_other_copy())
     };
     world.checks.history.ghosts().find_map(|ghost| {
         let drop = ghost.drops.iter().find(|drop| is_evidence(ghost, drop))?;

@@ -45,20 +45,22 @@ pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: 
 pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
-    let breaks = crew.all(left_out.len(), &|place| {
-        let (index, step) = left_out[place];
-        let mut case = case.clone();
-        case.plan.steps.remove(*index);
-        if case.ready().is_err() {
-            // Removing this step made the scenario invalid. Also remove the steps that refer to a record, topic or
-            // message filter that this step defined.
-            let named = named(step);
-            case.plan.steps = without(&case.plan.steps, &|name| named.contains(&name));
-        }
-        case.fails(failure, budget)
-    });
+    let breaks =
+        crew.all(left_out.len(), &|place| without_step(case, left_out[place].0).fails(failure, budget));
     let spared = left_out.into_iter().zip(breaks);
     spared.map(|((index, step), breaks)| Spared { index: *index, step: (*step).clone(), breaks }).collect()
+}
+
+/// Returns a test case without the step at `index`. If that makes the scenario invalid, the later steps that refer to a
+/// record, topic or message filter of the removed step are removed too.
+fn without_step(case: &Case, index: usize) -> Case {
+    let mut case = case.clone();
+    let step = case.plan.steps.remove(index);
+    if case.ready().is_err() {
+        let (named, later_steps) = (named(&step), case.plan.steps.split_off(index));
+        case.plan.steps.extend(without(&later_steps, &|name| named.contains(&name)));
+    }
+    case
 }
 
 /// Returns the names of the records, topics and message filters that a scenario step defines. Other steps can refer to
@@ -82,4 +84,30 @@ fn named(step: &Step) -> Vec<&str> {
 /// the test case does not fail or cannot be run.
 pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
     spared.iter().filter(|spared| spared.breaks != Some(true)).map(|spared| spared.index).collect()
+}
+
+/// Returns the indexes of the [`needed`] steps, and of the faults that the failure needs when its redundant faults are
+/// gone. If either of two faults is enough for the failure, neither is needed, but the result has the earlier one.
+#[cfg(feature = "cli")]
+pub(crate) fn sufficient(
+    case: &Case,
+    failure: &Failure,
+    budget: Budget,
+    spared: &[Spared],
+) -> BTreeSet<usize> {
+    let (mut indexes, mut reduced) = (needed(spared), case.clone());
+    // Faults are removed from last to first, so the indexes of the remaining candidates do not change.
+    for fault in spared
+        .iter()
+        .rev()
+        .filter(|spared| spared.breaks == Some(true) && super::slice::is_fault(&spared.step))
+    {
+        let candidate = without_step(&reduced, fault.index);
+        if candidate.fails(failure, budget) == Some(true) {
+            reduced = candidate;
+        } else {
+            indexes.insert(fault.index);
+        }
+    }
+    indexes
 }

@@ -75,7 +75,11 @@ pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<u
         Scope::Replication | Scope::Producers | Scope::Everything => {
             let high_watermark =
                 places(&|fact| fact.kind == "HighWatermarkAdvanced" && !is_elsewhere(fact, partition));
-            [of_kinds(OF_PARTITION), last(&high_watermark, 1)].concat()
+            // The resignation of a ZooKeeper-based controller matters if no other controller was elected afterwards.
+            let elected = places(&|fact| fact.kind == "Elected").pop();
+            let resigned = places(&|fact| fact.kind == "Resigned").pop();
+            let resigned = resigned.filter(|place| elected.is_some_and(|elected| elected < *place));
+            [of_kinds(OF_PARTITION), last(&high_watermark, 1), Vec::from_iter(resigned)].concat()
         }
     }
 }

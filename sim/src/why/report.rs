@@ -173,21 +173,15 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
             "the run still fails with any one of these changes from later Kafka releases: {kafka_issues}"
         )));
     }
-    let all = |breaks: Option<bool>| {
-        let mut words: Vec<String> = Vec::new();
-        for spared in why.steps.iter().filter(|spared| spared.breaks == breaks) {
-            let mut step = in_words(&spared.step);
-            // The report lists which scenario steps are needed for the failure. A scenario may contain two identical
-            // steps, of which only one is needed. In that case, add the step number so that the reader can distinguish
-            // them.
-            if why.steps.iter().any(|other| other.step == spared.step && other.breaks != breaks) {
-                step += &format!(" (step {})", spared.index + 1);
-            }
-            if !words.contains(&step) {
-                words.push(step);
-            }
-        }
-        words
+    // Identical steps of a scenario are distinguished by their numbers.
+    let describe = |spared: &Spared| {
+        let is_repeated =
+            why.steps.iter().any(|other| other.step == spared.step && other.index != spared.index);
+        let step = in_words(&spared.step);
+        if is_repeated { format!("{step} (step {})", spared.index + 1) } else { step }
+    };
+    let all = |breaks: Option<bool>| -> Vec<String> {
+        why.steps.iter().filter(|spared| spared.breaks == breaks).map(describe).collect()
     };
     let needed = all(Some(false));
     if needed.len() > NEEDED {

@@ -287,9 +287,7 @@ impl<'a> Search<'a> {
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
         let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
         self.by_kip_447(&changes)
-            .or_else(|| self.by_flaw_with(Evidence::TombstoneMissed, &known))
-            .or_else(|| self.by_flaw_with(Evidence::TruncationUndone, &known))
-            .or_else(|| self.by_flaw_with(Evidence::PositionOfDeletedTopic, &known))
+            .or_else(|| self.by_easily_hidden_flaw(&known))
             .or_else(|| self.by_deleted_records(&changes, &known))
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
             .or_else(|| self.by_several_flaws(&changes, newest, known))
@@ -388,13 +386,14 @@ impl<'a> Search<'a> {
         Some(self.with_deciding_rules(cure, changes))
     }
 
-    /// Checks whether a run fails because of the known Kafka bug with this evidence.
-    ///
-    /// This is for bugs that another fix would hide: a change that shifts when tombstones expire hides a missed
-    /// tombstone, and flushing the page cache hides an unflushed truncation. A change that makes a new topic grow more
-    /// slowly hides a consumer position that was kept from a deleted topic.
-    fn by_flaw_with(&self, evidence: Evidence, known: &[&'static Known]) -> Option<FixingChanges> {
-        self.without_shown_flaw(&[evidence], known).filter(|cure| self.is_confirmed(cure))
+    /// Checks whether a run fails because of a known Kafka bug that it shows, and that an unrelated fix can hide with
+    /// every seed. For example, a change that shifts when tombstones expire hides a missed tombstone, and flushing the
+    /// page cache hides an unflushed truncation.
+    fn by_easily_hidden_flaw(&self, known: &[&'static Known]) -> Option<FixingChanges> {
+        [Evidence::TombstoneMissed, Evidence::TruncationUndone, Evidence::PositionOfDeletedTopic]
+            .into_iter()
+            .filter_map(|evidence| self.without_shown_flaw(&[evidence], known))
+            .find(|cure| self.is_confirmed(cure))
     }
 
     /// Finds the first known Kafka bug for which the failing run has one of these kinds of evidence. Returns the

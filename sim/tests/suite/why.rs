@@ -86,6 +86,56 @@ fn why_of_text(scenario: &str, era: &str, more: &[&str]) -> String {
     why(&path.display().to_string(), era, more)
 }
 
+#[test]
+fn the_first_of_two_faults_that_are_each_enough_is_shown() {
+    let scenario = r#"{ "title": "t", "verdicts": { "3.9": "holds" },
+        "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1]] } } },
+        "steps": [
+            { "slow_cpu": { "node": "broker-2", "factor": 2 } },
+            { "cut": { "from": "broker-0", "to": "broker-1" } }, { "run_for": "1s" },
+            { "cut": { "from": "broker-0", "to": "broker-1" } },
+            { "produce": { "to": "t-0", "value": "m1", "acks": 1 } }, { "run_for": "1s" },
+            { "kill": "broker-0" }, { "run_for": "30s" }
+        ] }"#;
+    let said = why_of_text(scenario, "3.9", &[]);
+    let faults: Vec<&str> = said.lines().filter(|line| line.contains(" ── ")).collect();
+    assert_eq!(faults.len(), 2, "{said}");
+    assert!(faults[0].contains("5000  ── cut") && faults[1].contains("kill broker-0"), "{said}");
+    assert!(said.contains("(step 2)") && said.contains("(step 4)"), "{said}");
+}
+
+#[test]
+fn a_power_failure_of_the_only_replica_after_a_reassignment_is_no_flaw() {
+    for (era, restart) in
+        [("2.8", ""), ("4.4", ""), ("4.4", r#", { "restart": "broker-1" }, { "run_for": "20s" }"#)]
+    {
+        let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" },
+            "cluster": { "brokers": 2,
+                "topics": { "t": { "assignment": [[1, 0], [0, 1]], "min.insync.replicas": 2 } } },
+            "steps": [{ "produce": { "to": "t-1", "value": "kept" } },
+                { "produce": { "to": "t-0", "value": "m1", "acks": "all" } }, { "run_until": { "acked": "m1" } },
+                { "reassign": { "t-0": [1] } }, { "run_for": "1s" }, { "power_off": "broker-1" }"#;
+        let said = why_of_text(&format!("{scenario}{restart}] }}"), era, &[]);
+        assert!(said.contains("the loss of records that power-loss allows"), "{said}");
+        assert!(!said.contains("Known flaw") && !said.contains("deletion of the replica"), "{said}");
+    }
+}
+
+#[test]
+fn a_cluster_without_a_controller_is_explained_by_the_last_resignation() {
+    let said = why("failover/missed-controller-deletion.json", "3.9", &[]);
+    assert!(said.contains("RESIGNS"), "{said}");
+}
+
+#[test]
+fn a_violation_in_the_last_step_has_its_cause() {
+    let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" }, "may_miss": true,
+        "cluster": { "controllers": 1, "brokers": 1, "disks": { "journal": "strict" } },
+        "steps": [{ "power_off": "controller" }, { "restart": "controller-101" }] }"#;
+    let said = why_of_text(scenario, "4.4", &[]);
+    assert!(said.contains("Known flaw metadata-in-page-cache"), "{said}");
+}
+
 /// Runs the scenario `name` with the Kafka release `era`, and diagnoses its failure. Returns the names of the causes
 /// that the diagnosis finds, or `None` if the run does not fail.
 fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
