@@ -249,12 +249,12 @@ mod tests {
 
     #[test]
     fn the_budget_of_shrinking_starts_at_the_first_progress_report() {
-        let hour = Duration::from_secs(3600);
-        let mut meter = Meter { shown: true, ..Meter::new(hour) };
+        let budget = Duration::from_secs(10);
+        let mut meter = Meter { shown: true, ..Meter::new(budget) };
         let progress = Progress { pass: "steps", tries: 1, steps: 1 };
-        meter.bar = meter.bar.with_elapsed(2 * hour);
+        meter.bar = meter.bar.with_elapsed(2 * budget);
         assert!(meter.report_progress(&progress));
-        meter.bar = meter.bar.with_elapsed(4 * hour);
+        meter.bar = meter.bar.with_elapsed(4 * budget);
         assert!(!meter.report_progress(&progress));
     }
 

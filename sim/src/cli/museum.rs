@@ -17,7 +17,7 @@ use crate::museum::work::{BASES, Place, question, take, trial, try_again};
 use crate::processors::Processors;
 use crate::scenario::eras;
 use crate::scenario::problem::Problem;
-use crate::shrink::{Order, shrink};
+use crate::shrink::{Order, executed_steps, shrink};
 use crate::why::case::Case;
 use crate::why::cure::FixingChanges;
 use crate::why::failure::Failure;
@@ -327,8 +327,8 @@ impl Session<'_> {
             let shrunk = shrunk.ok()?;
             let causes = shrunk.reason.cure().map(FixingChanges::causes).unwrap_or_default();
             let same = causes.iter().any(|cause| flaw.is(cause));
-            let before = failing.scenario.steps.len() as u64;
-            let steps = shrunk.scenario.steps.len() as u64;
+            let before = executed_steps(&failing.scenario) as u64;
+            let steps = executed_steps(&shrunk.scenario) as u64;
             (same && !self.stopped()).then(|| Shrunk { line: failing.line.to_string(), before, steps })
         })
     }

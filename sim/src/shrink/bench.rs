@@ -16,6 +16,7 @@
 //! - The candidate must pass with the fix. In that run, it must not have more timed-out waits than the current scenario
 //!   has.
 //! - The candidate must still fail with each behaviour change that Kafka made before the fix.
+//! - If the cause is a known flaw, the candidate's run must have the evidence of that flaw.
 //! - If no fix is known, the candidate must fail with every behaviour change. The last copy of the lost record must
 //!   also be removed in the same way.
 //!
@@ -284,6 +285,12 @@ impl<'a, C: Executor> Bench<'a, C> {
                 }
             }
         }
+        let violation =
+            gone.result.violations.iter().find(|violation| violation.property == self.failure.name());
+        let mut known = self.reason.cure().into_iter().flat_map(|cure| &cure.known);
+        if !known.all(|flaw| flaw.is_shown_by(&case, violation, self.budget)) {
+            return None;
+        }
         let fails = |case: &Case| case.fails(&self.failure, self.budget);
         let early = |change: &Change| fails(&case.with(&[change.as_override()])) == Some(false);
         if self.before.iter().any(early) {
@@ -342,14 +349,14 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// stop.
     pub fn count(&mut self, pass: &'static str, tries: u64) {
         self.tries = self.most_tries.min(self.tries + tries);
-        let progress = Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() };
+        let progress = Progress { pass, tries: self.tries, steps: super::executed_steps(&self.held.plan) };
         self.stopped |= self.tries >= self.most_tries || !(self.go_on)(&progress);
     }
 
     /// Reports to the shrinker's progress callback that the work named `pass` is running. That work cannot be
     /// interrupted, so the callback's return value, which can ask to stop, is ignored.
     pub fn say(&mut self, pass: &'static str) {
-        (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
+        (self.go_on)(&Progress { pass, tries: self.tries, steps: super::executed_steps(&self.held.plan) });
     }
 
     /// Runs the simplified scenario `plan`. If it still fails, it becomes the scenario that the shrinker simplifies

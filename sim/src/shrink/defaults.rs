@@ -27,9 +27,17 @@ struct Default {
 /// A setting is added only if another release has a different default that changes the scenario's result. The result in
 /// the release `failing` stays the same.
 pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
-    let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();
     let verdicts = |chosen: &[Default], among: &[Release]| outcomes(&with(scenario, chosen), among, crew);
+    // An explicit default can mean something else than no value. Up to 2.8, for example, an idempotent producer uses
+    // `acks=all` if `acks` is unset, and rejects the default `acks=1`.
+    let (mut chosen, original) = (Vec::new(), verdicts(&[], &[failing]));
+    for default in changing(scenario, failing) {
+        chosen.push(default);
+        if verdicts(&chosen, &[failing]) != original {
+            chosen.pop();
+        }
+    }
     let (wanted, bare) = (verdicts(&chosen, &all), verdicts(&[], &all));
     let differ = all.iter().zip(wanted.iter().zip(&bare)).filter(|(_, (wanted, bare))| wanted != bare);
     let (differ, wanted): (Vec<Release>, Vec<_>) =

@@ -28,6 +28,8 @@ use super::prevention::{
     with_quorum_rule, with_rule, with_rule_reverted, with_transactions, without_controller_disk_wipes,
     without_steps, without_topic_deletion, written_back,
 };
+use crate::checkers::Violation;
+use crate::scenario::run::Budget;
 use crate::scenario::step::Step;
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -437,6 +439,11 @@ pub const KNOWN: &[Known] = &[
 ];
 
 impl Known {
+    /// Returns whether a failing test case has the evidence that is required to report this bug as its cause.
+    pub(crate) fn is_shown_by(&self, case: &Case, violation: Option<&Violation>, budget: Budget) -> bool {
+        self.evidence == Evidence::Decision || self.evidence.find(case, violation, budget).is_some()
+    }
+
     /// Returns the known Kafka bug with this name.
     pub fn named(name: &str) -> Option<&'static Known> {
         KNOWN.iter().find(|known| known.name == name)

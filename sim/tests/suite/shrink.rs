@@ -25,6 +25,11 @@ fn ready(name: &str, release: &str) -> Ready {
     parse::read(&file(name), Some(&era), &[]).expect("the scenario is valid")
 }
 
+fn read(text: &str) -> Ready {
+    let ready = parse(Source::of("scenario.json", text)).and_then(|parsed| validate(parsed, None, &[]));
+    ready.unwrap_or_else(|problem| panic!("{problem}"))
+}
+
 fn case(name: &str, release: &str) -> Case {
     let ready = ready(name, release);
     Case::of(ready.scenario(), ready.asked.as_ref().expect("a release was requested"), 0)
@@ -67,6 +72,35 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
         matches!(&causes[..], [Cause::Release(release)] if release.to_string() == "0.11.0.0"),
         "{reason}"
     );
+}
+
+#[test]
+fn a_shrunk_scenario_gets_no_default_that_conflicts_with_its_settings() {
+    let text = r#"{ "title": "t", "verdicts": { "2.8": "holds" },
+        "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]] } },
+            "clients": { "producer-1": { "enable.idempotence": true } } },
+        "steps": [{ "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "1s" }, { "power_off": "broker-0" }] }"#;
+    let ready = read(text);
+    let case = Case::of(ready.scenario(), &ready.eras[0], 0);
+    let shrunk = shrink(Order { case, failure: None, most_tries: 1, go_on: &mut |_| true }, &Alone)
+        .expect("the run fails");
+    assert_eq!(shrunk.seeds, shrunk.of_seeds);
+    assert_eq!(read(&write(&shrunk.scenario)).eras[0], ready.eras[0]);
+}
+
+#[test]
+fn a_shrunk_scenario_keeps_the_evidence_of_its_cause() {
+    let text = r#"{ "title": "t", "verdicts": { "2.8": "holds" },
+        "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1]] } } },
+        "steps": [{ "produce": { "to": "t-0", "value": "m1", "acks": "all" } }, { "run_for": "1s" },
+            { "shutdown": "broker-1" }, { "run_for": "2s" }, { "power_off": "broker-0" }, { "run_for": "20s" },
+            { "restart": "broker-0" }, { "run_for": "2s" }] }"#;
+    let ready = read(text);
+    let case = Case::of(ready.scenario(), &ready.eras[0], 0);
+    let order = Order { case, failure: None, most_tries: 10, go_on: &mut |_| true };
+    let shrunk = shrink(order, &Alone).expect("the run fails");
+    assert!(shrunk.reason.to_string().contains("page-cache"), "{}", shrunk.reason);
+    assert_eq!(diagnose(&shrunk.case, None).expect("the run fails").1, shrunk.reason);
 }
 
 #[test]
@@ -145,10 +179,6 @@ fn a_shrunk_scenario_expects_the_loss_of_generated_records() {
             { "produce": { "to": "t-0", "count": 2, "size": 20, "acks": 1 } }, { "run_for": "1s" },
             { "fence": "broker-0" }, { "run_for": "1s" }, { "release": "all" }, { "run_for": "3s" }],
         "verdicts": { "4.4": "holds" } }"#;
-    let read = |text: &str| {
-        let ready = parse(Source::of("generated.json", text)).and_then(|parsed| validate(parsed, None, &[]));
-        ready.unwrap_or_else(|problem| panic!("{problem}"))
-    };
     let ready = read(text);
     let case = Case::of(ready.scenario(), &ready.eras[0], 0);
     let order = Order { case, failure: None, most_tries: 0, go_on: &mut |_: &_| true };
