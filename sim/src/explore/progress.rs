@@ -34,7 +34,7 @@ impl Progress {
             0 => String::new(),
             restored => format!(", {} of them from the saved corpus", number(restored)),
         };
-        let advice = match self.recent_states * TRIALS_PER_STATE >= self.recent_trials {
+        let advice = match self.recent_states * TRIALS_PER_STATE >= self.recent_trials.max(1) {
             true => "the search still reaches new states, so a longer search may find more",
             false if self.recent_trials < TRIALS_PER_STATE => {
                 "there were too few trials to tell whether a longer search reaches new states"
@@ -50,5 +50,15 @@ impl Progress {
             recent_states = number(self.recent_states),
             recent_trials = trials(self.recent_trials),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_without_trials_is_not_said_to_reach_new_states() {
+        assert!(Progress::default().text().contains("too few trials to tell"));
     }
 }
