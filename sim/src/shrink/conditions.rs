@@ -180,8 +180,8 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
         }
         let isr: Option<Vec<Role>> =
             state.isr.iter().map(|broker| nodes.broker_node(*broker).map(name)).collect();
-        all.extend(isr.map(|isr| Condition::Isr(IsrIs { of, is: Many(isr) })));
-        let mut isr: Vec<i32> = state.isr.iter().map(|broker| broker.0).collect();
+        // A scenario file cannot have an empty list in an `isr` condition.
+        all.extend(isr.filter(|isr| !isr.is_empty()).map(|isr| Condition::Isr(IsrIs { of, is: Many(isr) })));
         let bare = StateIs {
             of,
             leader: Some(state.leader.0),
@@ -191,7 +191,6 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
             version: None,
         };
         all.push(Condition::State(bare.clone()));
-        isr.sort_unstable();
         all.push(Condition::State(StateIs { leader_epoch: Some(state.leader_epoch.0), ..bare }));
     }
     for (broker, node) in nodes.broker_nodes() {
@@ -232,4 +231,26 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
     all.extend(nodes.broker_nodes().map(|(_, node)| Condition::Not(Box::new(Condition::Alive(name(node))))));
     all.extend(values.iter().map(|value| Condition::Failed(Many(vec![(*value).clone()]))));
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::run::{Going, Keep};
+    use crate::why::case::Case;
+    use kafka::era::Era;
+
+    #[test]
+    fn the_conditions_of_a_partition_with_an_empty_isr_can_be_written_and_read() {
+        let text = r#"{ "title": "t", "verdicts": { "4.4": "holds" },
+            "cluster": { "brokers": 1, "controllers": 1, "topics": { "t": { "assignment": [[0]] } } },
+            "steps": [{ "kill": "broker-0" }, { "run_for": "12s" }] }"#;
+        let case = Case::of(&serde_json::from_str(text).unwrap(), &Era::parse("4.4").unwrap(), 0);
+        let gone = case.run(Going { keep: Keep::Steps, ..Going::default() }).unwrap();
+        let end = gone.forks.last().unwrap();
+        assert!(Look(&end.world).state(TopicPartition::new("t", 0)).unwrap().0.isr.is_empty());
+        let all = conditions([], end);
+        let written = serde_json::to_string(&all).unwrap();
+        assert_eq!(serde_json::from_str::<Vec<Condition>>(&written).unwrap(), all);
+    }
 }
