@@ -81,8 +81,9 @@ fn a_search_continues_from_the_corpus_of_all_parts() {
 #[test]
 fn the_sum_lists_the_saved_failures_that_were_not_analysed() {
     let directory = tempfile::tempdir().unwrap();
-    let part =
-        search(directory.path(), "--era 2.0.0 --profile durability --trials 40 --part 1/1").pop().unwrap();
+    let part = search(directory.path(), "--era 2.0.0 --profile durability --seed 800 --trials 40 --part 1/1")
+        .pop()
+        .unwrap();
     let file = part["not_analysed"][0]["file"].as_str().expect("a failure was not analysed");
     assert!(directory.path().join("found").join(file).is_file());
     let sum: Value = serde_json::from_slice(&trial(directory.path(), "sum --format json").stdout).unwrap();

@@ -267,7 +267,7 @@ impl ClientResults {
         }
         let least = given.start.max(ghost.deleted);
         let passed = ghost.committed.iter().map(|old| &old.batch);
-        let mut passed = passed.filter(|batch| batch.base_offset >= least && batch.last_offset < *from);
+        let mut passed = passed.filter(|batch| (least..*from).contains(&batch.base_offset));
         let is_left_out = |batch: &BatchInfo| {
             let mut passed = given.passed.iter();
             let has_passed = passed.any(|(from, to)| *from <= batch.base_offset && batch.base_offset < *to);

@@ -253,7 +253,8 @@ impl Reader {
         self.compared = now;
         let begin = self.start.max(ghost.deleted);
         let mut skipped = None;
-        let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
+        // A position inside a batch skips the first records of that batch, unless an earlier poll returned them.
+        let behind = ghost.committed.partition_point(|old| old.batch.base_offset < from);
         // Search the committed log backwards for a batch that the consumer skipped. The search normally stops at a
         // batch that the consumer received. If the partition has lost committed records, new batches have reused their
         // offsets, so the search continues at least to the lowest reused offset.
@@ -265,7 +266,7 @@ impl Reader {
                 continue;
             }
             let given = self.was_given(batch);
-            if batch.base_offset < begin || given && batch.base_offset < below {
+            if batch.base_offset < begin || given && batch.base_offset < below && batch.last_offset < from {
                 break;
             }
             if !given {
