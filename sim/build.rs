@@ -1,6 +1,6 @@
-//! Embeds the built-in files, such as scenarios, for `src/builtin.rs`, and computes a hash of the source code.
+//! Embeds the built-in files, such as scenarios, for `src/scenarios/builtin.rs`, and computes a hash of the source code.
 
-#[path = "src/builtin/listing.rs"]
+#[path = "src/scenarios/builtin/listing.rs"]
 mod listing;
 
 use std::env;

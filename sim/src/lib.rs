@@ -52,51 +52,22 @@
     allow(dead_code, reason = "some private items serve only the command line")
 )]
 
-mod builtin;
-pub mod checkers;
+mod base;
 #[cfg(feature = "cli")]
 pub mod cli;
-pub mod disk;
-pub mod explore;
-pub mod figures;
-#[cfg(feature = "cli")]
-mod follow;
-mod histogram;
-#[cfg(feature = "cli")]
-mod inspect;
-#[cfg(feature = "cli")]
-mod jobs;
-pub mod kernel;
+mod compat;
+mod engine;
 #[cfg(not(target_family = "wasm"))]
 pub mod library;
-pub mod limits;
-mod load;
-pub mod metrics;
-pub mod moments;
-pub mod museum;
-pub mod net;
-pub mod outages;
-#[cfg(feature = "cli")]
-mod perf;
-pub mod playground;
-#[cfg(not(target_family = "wasm"))]
-mod processors;
-pub mod record_name;
-pub mod recording;
-pub mod scenario;
+mod observers;
+mod scenarios;
+mod search;
 #[cfg(feature = "cli")]
 mod serve;
-#[cfg(feature = "cli")]
-mod session;
-pub mod shrink;
-pub mod trace;
-pub mod tracing_log;
-#[cfg(feature = "cli")]
-pub mod upgrade;
-pub mod view;
-pub mod why;
-pub mod world;
+mod simulation;
+mod tools;
 
+pub use compat::*;
 /// The simulated Kafka: brokers, controllers and clients.
 pub use kafka;
 #[cfg(all(feature = "proptest", not(target_family = "wasm")))]

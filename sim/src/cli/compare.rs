@@ -4,11 +4,11 @@ use super::args::Compare;
 use super::out::Out;
 use super::run::files_with_extensions;
 use super::{Outcome, jobs};
-use crate::recording::compare::{Comparison, compare as play, show};
-use crate::recording::file::Recording;
-use crate::recording::log_cases::CaseFile;
-use crate::recording::report;
-use crate::scenario::problem::Problem;
+use crate::scenarios::problem::Problem;
+use crate::tools::recording::compare::{Comparison, compare as play, show};
+use crate::tools::recording::file::Recording;
+use crate::tools::recording::log_cases::CaseFile;
+use crate::tools::recording::report;
 use std::path::PathBuf;
 
 /// Runs `trial compare`. If one of several files cannot be read, the others are still replayed.

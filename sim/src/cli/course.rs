@@ -3,11 +3,11 @@
 use super::Outcome;
 use super::args::Format;
 use super::out::Out;
-use crate::builtin;
-use crate::scenario::course::{FIRST, about, is_lesson};
-use crate::scenario::find::{Story, find};
-use crate::scenario::problem::Problem;
-use crate::trace::layout::{PAGE, table, wrapped};
+use crate::observers::trace::layout::{PAGE, table, wrapped};
+use crate::scenarios::builtin;
+use crate::scenarios::course::{FIRST, about, is_lesson};
+use crate::scenarios::find::{Story, find};
+use crate::scenarios::problem::Problem;
 use clap::Args;
 use std::path::Path;
 

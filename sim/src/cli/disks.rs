@@ -6,9 +6,9 @@
 //! file.
 
 use super::out::Out;
-use crate::scenario::problem::Problem;
-use crate::scenario::validate::ValidScenario;
-use crate::world::World;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::validate::ValidScenario;
+use crate::simulation::World;
 use kafka::era::Era;
 use std::collections::BTreeSet;
 use std::fs;

@@ -5,9 +5,9 @@ use super::args::Format;
 use super::one_run::{OneRun, json_of_run, last_line};
 use super::out::Out;
 use super::run::identity;
-use crate::follow::{Event, trace};
-use crate::scenario::problem::Problem;
-use crate::trace::layout::{harmless, page, table, wrapped};
+use crate::observers::trace::layout::{harmless, page, table, wrapped};
+use crate::scenarios::problem::Problem;
+use crate::tools::follow::{Event, trace};
 use clap::Args;
 use serde_json::json;
 

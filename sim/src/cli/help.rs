@@ -3,8 +3,8 @@
 use super::Outcome;
 use super::args::Arguments;
 use super::out::Out;
-use crate::scenario::problem::Problem;
-use crate::scenario::reference::{conditions, settings, verbs};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::reference::{conditions, settings, verbs};
 use clap::{Args, CommandFactory, Parser};
 
 /// Show help for a command or for scenario files.

@@ -2,7 +2,7 @@
 //! Two signals in quick succession count as one, because some tools signal both a process and its group.
 
 use super::jobs::Watch;
-use crate::scenario::problem::Problem;
+use crate::scenarios::problem::Problem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 

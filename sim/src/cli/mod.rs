@@ -46,10 +46,10 @@ mod upgrade;
 mod view;
 mod why;
 
-use crate::jobs;
-use crate::scenario::problem::Problem;
-use crate::trace::Zoom;
-use crate::trace::layout::fit_into;
+use crate::observers::trace::Zoom;
+use crate::observers::trace::layout::fit_into;
+use crate::scenarios::problem::Problem;
+use crate::search::jobs;
 use args::{Arguments, Command};
 use clap::{CommandFactory, Parser};
 use out::Out;
@@ -88,7 +88,7 @@ pub fn main() -> ExitCode {
         fit_into(columns.into());
     }
     if let Some(filter) = &arguments.log
-        && let Err(error) = crate::tracing_log::set_up(filter)
+        && let Err(error) = crate::base::tracing_log::set_up(filter)
     {
         return bad_input(&out, &Problem::new(format!("`--log {filter}`: {error}")));
     }
@@ -111,7 +111,7 @@ pub fn main() -> ExitCode {
         Command::Report(arguments) => report::report(arguments, &mut out),
         Command::Perf(perf) => perf::perf(perf, &mut out),
         Command::Schema => {
-            out.text(&crate::scenario::file::schema());
+            out.text(&crate::scenarios::file::schema());
             Ok(Outcome::AsExpected)
         }
         Command::Course(course) => course::course(course, &mut out),

@@ -5,22 +5,22 @@ use super::args::{Museum as Arguments, MuseumFormat};
 use super::jobs::{Jobs, Meter, in_parallel, timed};
 use super::out::Out;
 use super::{Outcome, interrupt};
-use crate::builtin;
-use crate::explore::found::is_stream;
-use crate::museum::book::{Catch, Mutation, ResultsFile, Shrunk};
-use crate::museum::fingerprint::fingerprint;
-use crate::museum::flaws::{FLAWS, Flaw};
-use crate::museum::planted::{found_by, mutations, wing_of};
-use crate::museum::table::Museum;
-use crate::museum::wing::Wing;
-use crate::museum::work::{BASES, Place, question, take, trial, try_again};
-use crate::processors::Processors;
-use crate::scenario::eras;
-use crate::scenario::problem::Problem;
-use crate::shrink::{Order, executed_steps, shrink};
-use crate::why::case::Case;
-use crate::why::cure::FixingChanges;
-use crate::why::failure::Failure;
+use crate::scenarios::builtin;
+use crate::scenarios::eras;
+use crate::scenarios::problem::Problem;
+use crate::search::catalogue::category::Wing;
+use crate::search::catalogue::fingerprint::fingerprint;
+use crate::search::catalogue::flaws::{FLAWS, Flaw};
+use crate::search::catalogue::planted::{found_by, mutations, wing_of};
+use crate::search::catalogue::results_file::{Catch, Mutation, ResultsFile, Shrunk};
+use crate::search::catalogue::table::Museum;
+use crate::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
+use crate::search::explore::found::is_stream;
+use crate::search::processors::Processors;
+use crate::search::shrink::{Order, executed_steps, shrink};
+use crate::search::why::case::Case;
+use crate::search::why::failure::Failure;
+use crate::search::why::fixing_changes::FixingChanges;
 use kafka::era::{Era, Release};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -318,7 +318,7 @@ impl Session<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on = |progress: &crate::shrink::Progress| {
+            let mut go_on = |progress: &crate::search::shrink::Progress| {
                 meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
             };
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };

@@ -3,10 +3,10 @@
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::run::read_all;
-use crate::scenario::eras;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::{RunResult, first_era, seed_of};
-use crate::scenario::validate::ValidScenario;
+use crate::scenarios::eras;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{RunResult, first_era, seed_of};
+use crate::scenarios::validate::ValidScenario;
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};

@@ -1,10 +1,10 @@
 //! Options that several commands share, and the parsers of all option values.
 
-use crate::explore::line;
-use crate::explore::parts::Part;
-use crate::scenario::eras::{can_run, read_override as rule};
-pub use crate::scenario::given::read as setting;
-use crate::scenario::words::Span;
+use crate::scenarios::eras::{can_run, read_override as rule};
+pub use crate::scenarios::given::read as setting;
+use crate::scenarios::words::Span;
+use crate::search::explore::line;
+use crate::search::explore::parts::Part;
 use clap::Args;
 use clap::builder::{PossibleValue, TypedValueParser};
 use kafka::rules::{Rules, plain_name};

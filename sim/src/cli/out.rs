@@ -2,10 +2,10 @@
 //! failure is.
 
 use super::args::When;
-use crate::explore::found::is_stream;
-use crate::scenario::problem::Problem;
-use crate::scenario::validate::ValidScenario;
-use crate::trace::layout::harmless_page;
+use crate::observers::trace::layout::harmless_page;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::found::is_stream;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 

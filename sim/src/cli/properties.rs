@@ -1,8 +1,8 @@
 //! Reads Java properties files, such as `server.properties`. They often hold passwords, so no message quotes a line.
 
-use crate::scenario::given::Given;
-use crate::scenario::problem::Problem;
-use crate::scenario::source::Source;
+use crate::scenarios::given::Given;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::Source;
 use java_properties::{LineContent, PropertiesIter};
 use std::path::Path;
 

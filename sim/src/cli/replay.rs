@@ -10,17 +10,17 @@ use super::out::Out;
 use super::reproduce::{Recorded, with_seed};
 use super::run::identity;
 use super::session::{Session, only_for_sessions};
-use crate::checkers::Violation;
-use crate::explore::line::{self, Asked};
-use crate::explore::plan;
-use crate::explore::trial::{check_properties, realise_to_its_end};
-use crate::scenario::parse;
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::{RunResult, first_era, run_watched, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::trace::Zoom;
-use crate::world::World;
+use crate::observers::checkers::Violation;
+use crate::observers::trace::Zoom;
+use crate::scenarios::parse;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::{RunResult, first_era, run_watched, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::line::{self, Asked};
+use crate::search::explore::plan;
+use crate::search::explore::trial::{check_properties, realise_to_its_end};
+use crate::simulation::World;
 use std::path::Path;
 
 /// How many of the last lines of a run's timeline `trial replay` prints if `--last` is not given. Three times as many

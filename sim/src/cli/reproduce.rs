@@ -7,14 +7,14 @@
 use super::jobs;
 use super::new::quoted;
 use super::out::Out;
-use crate::explore::line::{self, Asked};
-use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
-use crate::scenario::file::Scenario;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::{RunResult, first_era, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::trace::layout::{PAGE, wrapped};
-use crate::world::World;
+use crate::observers::trace::layout::{PAGE, wrapped};
+use crate::scenarios::file::Scenario;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{RunResult, first_era, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::line::{self, Asked};
+use crate::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
+use crate::simulation::World;
 use std::collections::BTreeMap;
 
 /// If a replay does not reproduce the expected failure, the scenario is run with each seed from 1 to this number.

@@ -6,22 +6,22 @@ use super::disks::Disks;
 use super::new::SCHEMA;
 use super::out::Out;
 use super::{Outcome, jobs, seeds, summary, timings};
-use crate::builtin;
-use crate::metrics;
-use crate::metrics::history::{chart_names, default_charts};
-use crate::scenario::compare::{differences, fits};
-use crate::scenario::condition::needs_machines;
-use crate::scenario::eras;
-use crate::scenario::file::Verdict;
-use crate::scenario::given::Given;
-use crate::scenario::parse;
-use crate::scenario::problem::Problem;
-use crate::scenario::report::{self, ELSEWHERE};
-use crate::scenario::run::{Aborted, RunResult, first_era, run as run_trial, run_charted, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::scenario::what_if;
-use crate::trace::Zoom;
-use crate::trace::layout::{PAGE, table, wrapped};
+use crate::observers::metrics::history::{chart_names, default_charts};
+use crate::observers::trace::Zoom;
+use crate::observers::trace::layout::{PAGE, table, wrapped};
+use crate::scenarios::builtin;
+use crate::scenarios::compare::{differences, fits};
+use crate::scenarios::condition::needs_machines;
+use crate::scenarios::eras;
+use crate::scenarios::file::Verdict;
+use crate::scenarios::given::Given;
+use crate::scenarios::parse;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report::{self, ELSEWHERE};
+use crate::scenarios::run::{Aborted, RunResult, first_era, run as run_trial, run_charted, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::what_if;
+use crate::simulation::metrics_report;
 use kafka::era::Era;
 use std::path::{Path, PathBuf};
 
@@ -286,9 +286,9 @@ fn story(
         }
     }
     if arguments.metrics {
-        out.text(&metrics::report::text(&result.world));
+        out.text(&metrics_report::text(&result.world));
     }
-    out.text(&metrics::report::charts(&result.world));
+    out.text(&metrics_report::charts(&result.world));
     out.line(&format!("\n{}", hash_line(ready, &result)));
     Ok(outcome)
 }

@@ -4,19 +4,19 @@ use super::Outcome;
 use super::new::quoted;
 use super::options::{self, Settings, Which};
 use super::out::Out;
-use crate::builtin;
-use crate::explore::profile::Profile;
-use crate::scenario::eras;
-use crate::scenario::given::{self, Given};
-use crate::scenario::parse::parse;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::{first_era, seed_of};
-use crate::scenario::source::Source;
-use crate::scenario::validate::{ValidScenario, validate_served};
+use crate::scenarios::builtin;
+use crate::scenarios::eras;
+use crate::scenarios::given::{self, Given};
+use crate::scenarios::parse::parse;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{first_era, seed_of};
+use crate::scenarios::source::Source;
+use crate::scenarios::validate::{ValidScenario, validate_served};
+use crate::search::explore::profile::Profile;
 use crate::serve::chaos::{self, Faults};
+use crate::serve::session::verdict::Verdict;
+use crate::serve::session::{RecordId, Setup};
 use crate::serve::{self, Event, Options, Stopped};
-use crate::session::verdict::Verdict;
-use crate::session::{RecordId, Setup};
 use clap::Args;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -96,7 +96,7 @@ pub struct Serve {
 }
 
 fn brokers(text: &str) -> Result<u64, String> {
-    options::whole(text, 1..=crate::limits::BROKERS)
+    options::whole(text, 1..=crate::scenarios::limits::BROKERS)
 }
 
 fn port(text: &str) -> Result<u16, String> {

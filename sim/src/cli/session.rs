@@ -4,25 +4,25 @@ use super::Outcome;
 use super::args::{Failing, Format, Replay, Shrink, Why};
 use super::disks::Disks;
 use super::out::Out;
-use crate::jobs::Watch;
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::RunResult;
-use crate::session::failure::SessionFailure;
-use crate::session::file::{Ending, Recorded, SessionFile, is_session};
-use crate::session::journal::{Journal, Observer};
-use crate::session::lift::{NotLifted, lift};
-use crate::session::replay::Replayed;
-use crate::session::shrink::Part;
-use crate::session::verdict::Verdict;
-use crate::session::{self, Snapshot};
-use crate::trace::Zoom;
-use crate::trace::layout::{PAGE, counted, harmless, wrapped};
-use crate::trace::recorder::Recorder;
-use crate::why::case::Case;
-use crate::why::failure::Failure;
-use crate::why::report::{supported_data, supported_text, told_data, told_lines};
-use crate::world::World;
+use crate::observers::trace::Zoom;
+use crate::observers::trace::layout::{PAGE, counted, harmless, wrapped};
+use crate::observers::trace::recorder::Recorder;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::RunResult;
+use crate::search::jobs::Watch;
+use crate::search::why::case::Case;
+use crate::search::why::failure::Failure;
+use crate::search::why::report::{supported_data, supported_text, told_data, told_lines};
+use crate::serve::session::failure::SessionFailure;
+use crate::serve::session::file::{Ending, Recorded, SessionFile, is_session};
+use crate::serve::session::journal::{Journal, Observer};
+use crate::serve::session::lift::{NotLifted, lift};
+use crate::serve::session::replay::Replayed;
+use crate::serve::session::shrink::Part;
+use crate::serve::session::verdict::Verdict;
+use crate::serve::session::{self, Snapshot};
+use crate::simulation::World;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -273,7 +273,7 @@ impl Session {
         match lifted(&[&smaller, journal], &failure) {
             Ok((case, failure)) => {
                 say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
-                let steps = crate::shrink::executed_steps(&case.plan);
+                let steps = crate::search::shrink::executed_steps(&case.plan);
                 super::shrink::shrink_case((case, Some(failure), steps), arguments, out)
             }
             Err(reason) => {

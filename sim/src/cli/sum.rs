@@ -3,8 +3,8 @@
 use super::Outcome;
 use super::args::Format;
 use super::out::Out;
-use crate::explore::{parts, report};
-use crate::scenario::problem::Problem;
+use crate::scenarios::problem::Problem;
+use crate::search::explore::{parts, report};
 use clap::Args;
 use serde_json::json;
 use std::path::PathBuf;

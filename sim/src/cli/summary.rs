@@ -5,11 +5,11 @@ use super::args::Run;
 use super::disks::Disks;
 use super::out::Out;
 use super::run::{demanded, difference_lines, eras_of, identity, outcome, why_not};
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::{first_era, run as run_trial, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::trace::layout::{page, wrapped};
+use crate::observers::trace::layout::{page, wrapped};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::{first_era, run as run_trial, seed_of};
+use crate::scenarios::validate::ValidScenario;
 
 /// Prints the summary of each scenario in each of its releases.
 pub fn run(

@@ -6,18 +6,18 @@ use super::out::Out;
 use super::run::identity;
 use super::view::{may_write, written};
 use super::{Outcome, jobs, tables};
-use crate::scenario::eras;
-use crate::scenario::given;
-use crate::scenario::parse::read_with;
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::{first_era, run_measured, seed_of};
-use crate::scenario::sweep::{
+use crate::observers::trace::layout::{PAGE, wrapped};
+use crate::scenarios::eras;
+use crate::scenarios::given;
+use crate::scenarios::parse::read_with;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::{first_era, run_measured, seed_of};
+use crate::scenarios::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
-use crate::scenario::validate::{ValidScenario, validate_with};
-use crate::trace::layout::{PAGE, wrapped};
-use crate::view::bars;
+use crate::scenarios::validate::{ValidScenario, validate_with};
+use crate::tools::view::bars;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 

@@ -3,18 +3,18 @@
 use super::args::{Eras, Format};
 use super::out::Out;
 use super::{Outcome, jobs};
-use crate::builtin;
-use crate::scenario::cluster::ControllerKind;
-use crate::scenario::decisive;
-use crate::scenario::eras::{self, has_quorum};
-use crate::scenario::parse::{self, Parsed};
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::{RunResult, first_era, run as run_trial, seed_of};
-use crate::scenario::source::Source;
-use crate::scenario::validate::validate_with;
-use crate::trace::layout::{page, wrapped};
-use crate::upgrade::{Upgrade, effect, json, stories, text_with, worse_json, worse_stories};
+use crate::observers::trace::layout::{page, wrapped};
+use crate::scenarios::builtin;
+use crate::scenarios::cluster::ControllerKind;
+use crate::scenarios::deciding_rule;
+use crate::scenarios::eras::{self, has_quorum};
+use crate::scenarios::parse::{self, Parsed};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::{RunResult, first_era, run as run_trial, seed_of};
+use crate::scenarios::source::Source;
+use crate::scenarios::validate::validate_with;
+use crate::tools::upgrade::{Upgrade, effect, json, stories, text_with, worse_json, worse_stories};
 use kafka::era::{Era, RELEASES, Release};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -104,7 +104,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.warnings(&ready.warnings());
     let both = [before, after];
     let found = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
-        decisive::differences(&ready, &both)
+        deciding_rule::differences(&ready, &both)
     });
     // The two releases may differ in their client statistics too. Compare those only if no Kafka change was found that
     // affects violations or data loss.

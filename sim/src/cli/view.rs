@@ -5,19 +5,19 @@ use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::replay::from_line;
 use super::session::Session;
-use crate::explore::found::{is_stream, write_whole};
-use crate::explore::line;
-use crate::recording::compare::play_kept;
-use crate::recording::file::Recording;
-use crate::scenario::eras;
-use crate::scenario::parse;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::{first_era, run_kept, seed_of};
-use crate::scenario::source::Source;
-use crate::scenario::validate::ValidScenario;
-use crate::trace::layout::harmless;
-use crate::view::beside::side_by_side;
-use crate::view::{ViewModel, mermaid, page, perfetto, trace};
+use crate::observers::trace::layout::harmless;
+use crate::scenarios::eras;
+use crate::scenarios::parse;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{first_era, run_kept, seed_of};
+use crate::scenarios::source::Source;
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::found::{is_stream, write_whole};
+use crate::search::explore::line;
+use crate::tools::recording::compare::play_kept;
+use crate::tools::recording::file::Recording;
+use crate::tools::view::beside::side_by_side;
+use crate::tools::view::{ViewModel, mermaid, page, perfetto, trace};
 use clap::{Args, ValueEnum};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -141,7 +141,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     ];
     let text = if let Some(session) = Session::open(what, *cluster, &others)? {
         let snapshot = session.to_view(out)?;
-        format.write(&crate::session::story::view_model(&snapshot), None)
+        format.write(&crate::serve::session::story::view_model(&snapshot), None)
     } else if line::is_line(what) {
         if !is_plain {
             return Err(Problem::new(

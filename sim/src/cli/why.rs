@@ -5,16 +5,16 @@ use super::args::{Format, Why as Arguments};
 use super::out::Out;
 use super::session::Session;
 use super::shrink::subject;
-use crate::processors::Processors;
-use crate::scenario::problem::Problem;
-use crate::shrink::{Diagnosis, diagnosis};
-use crate::why::Support;
-use crate::why::case::Case;
-use crate::why::chances::chances;
-use crate::why::failure::Failure;
-use crate::why::otherwise::{rules, steps, sufficient};
-use crate::why::report::{Why, supported_data, supported_text};
-use crate::why::slice::slice;
+use crate::scenarios::problem::Problem;
+use crate::search::processors::Processors;
+use crate::search::shrink::{Diagnosis, diagnosis};
+use crate::search::why::Support;
+use crate::search::why::case::Case;
+use crate::search::why::chances::chances;
+use crate::search::why::failure::Failure;
+use crate::search::why::report::{Why, supported_data, supported_text};
+use crate::search::why::slice::slice;
+use crate::search::why::variations::{rules, steps, sufficient};
 
 /// Runs `trial why`.
 pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {

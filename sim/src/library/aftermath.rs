@@ -7,19 +7,19 @@
 //!
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
-use crate::explore::found::Found;
-use crate::processors::Processors;
-use crate::scenario::file::Scenario;
-use crate::scenario::problem::Problem;
-use crate::scenario::report;
-use crate::scenario::run::{run_watched, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::shrink::{Order, Shrunk, shrink};
-use crate::trace::Zoom;
-use crate::trace::layout::{PAGE, wrapped};
-use crate::why::case::Case;
-use crate::why::failure::Failure;
-use crate::world::World;
+use crate::observers::trace::Zoom;
+use crate::observers::trace::layout::{PAGE, wrapped};
+use crate::scenarios::file::Scenario;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::scenarios::run::{run_watched, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::found::Found;
+use crate::search::processors::Processors;
+use crate::search::shrink::{Order, Shrunk, shrink};
+use crate::search::why::case::Case;
+use crate::search::why::failure::Failure;
+use crate::simulation::World;
 use kafka::era::Era;
 use std::fmt;
 use std::panic::Location;
@@ -193,7 +193,7 @@ impl Aftermath {
             match shrink(order, &Processors) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(shrunk.in_words(crate::shrink::executed_steps(&scenario)));
+                    notes.extend(shrunk.in_words(crate::search::shrink::executed_steps(&scenario)));
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {

@@ -3,16 +3,16 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
-use crate::explore::found::{name, replay_line, titled};
-use crate::explore::ground::{BaseCluster, Own};
-use crate::explore::search::{FIRST_SEED, Summary};
-use crate::explore::trial::{Outcome, Question};
-use crate::processors::Processors;
-use crate::scenario::eras::{self, Override};
-use crate::scenario::given::Given;
-use crate::scenario::problem::Problem;
-use crate::shrink::Executor;
-use crate::why::failure::Failure;
+use crate::scenarios::eras::{self, Override};
+use crate::scenarios::given::Given;
+use crate::scenarios::problem::Problem;
+use crate::search::explore::base_cluster::{BaseCluster, Own};
+use crate::search::explore::found::{name, replay_line, titled};
+use crate::search::explore::search::{FIRST_SEED, Summary};
+use crate::search::explore::trial::{Outcome, Question};
+use crate::search::processors::Processors;
+use crate::search::why::executor::Executor;
+use crate::search::why::failure::Failure;
 use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -235,7 +235,7 @@ impl ExploreCheck {
         );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
-            Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
+            Some(_) => crate::search::why::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
             None => "this run does not fail when it is repeated with the behaviour of the newest Kafka \
                  release; use `trial why` to find the cause of the failure"

@@ -33,7 +33,7 @@ pub use aftermath::{Failed, Finding};
 pub use explore::{ExploreCheck, Report};
 pub use scenario::{ScenarioCheck, ScenarioRun};
 
-use crate::scenario::eras::with_zookeeper;
+use crate::scenarios::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 

@@ -3,7 +3,7 @@
 //! 1. [`plans`] generates a plan as `trial explore` does: a cluster, settings, a workload and faults. The test receives
 //!    the [`Plan`] itself, which is an ordinary scenario, and not its seed.
 //! 2. A failing plan is shrunk as data: fewer steps, clients, topics, partitions, brokers, replicas, settings and
-//!    records, and shorter waits. The candidates are those of [`crate::shrink`], but only the caller's property decides
+//!    records, and shorter waits. The candidates are those of [`crate::search::shrink`], but only the caller's property decides
 //!    which are kept. Every intermediate value is a valid scenario.
 //! 3. The minimal input that proptest prints is the text of a scenario file.
 //!
@@ -24,15 +24,15 @@
 //!
 //! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
-use crate::explore::trial::{BUDGET, Question};
-use crate::scenario::eras::Override;
-use crate::scenario::file::Scenario;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::{RunResult, first_era, realise, seed_of};
-use crate::scenario::validate::ValidScenario;
-use crate::scenario::write::write;
-use crate::shrink::{cluster, records, steps, waits};
-use crate::world::World;
+use crate::scenarios::eras::Override;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{RunResult, first_era, realise, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::write::write;
+use crate::search::explore::trial::{BUDGET, Question};
+use crate::search::shrink::{cluster, records, steps, waits};
+use crate::simulation::World;
 use kafka::era::Era;
 use proptest::arbitrary::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};

@@ -1,9 +1,9 @@
 //! Lets a cluster elect leaders before it ends. A test may end right after it has killed a leader, and only the new
 //! leader's log shows which acknowledged records are lost.
 
-use crate::scenario::validate::ValidScenario;
-use crate::session::verdict::Verdict;
-use crate::session::{Input, Inspection, Next, Snapshot, state};
+use crate::scenarios::validate::ValidScenario;
+use crate::serve::session::verdict::Verdict;
+use crate::serve::session::{Input, Inspection, Next, Snapshot, state};
 use kafka::time::Time;
 
 /// The steps that wait for the elections. A minute is longer than the default session timeout of every release.

@@ -7,9 +7,11 @@ use super::election::ElectionWait;
 use super::pace::{Date, Pace, real_date};
 use super::view::Beginning;
 use super::{Message, Options};
-use crate::scenario::validate::ValidScenario;
-use crate::session::verdict::Verdict;
-use crate::session::{Input, Inspection, ListError, Next, Output, Outside, Setup, Snapshot, state, story};
+use crate::scenarios::validate::ValidScenario;
+use crate::serve::session::verdict::Verdict;
+use crate::serve::session::{
+    Input, Inspection, ListError, Next, Output, Outside, Setup, Snapshot, state, story,
+};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kafka::ids::BrokerId;

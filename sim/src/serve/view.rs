@@ -2,8 +2,8 @@
 //! served. The server keeps the session's first inputs instead, and another thread replays them for each page.
 
 use super::control::Answer;
-use crate::session::journal::Journal;
-use crate::session::{Input, Next, Setup, story};
+use crate::serve::session::journal::Journal;
+use crate::serve::session::{Input, Next, Setup, story};
 use hyper::StatusCode;
 use kafka::time::Time;
 use std::sync::Arc;

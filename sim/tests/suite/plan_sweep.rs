@@ -97,7 +97,10 @@ fn plans_use_every_verb_and_every_client_option() {
             break;
         }
     }
-    assert_eq!(unused, excused, "generate it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
+    assert_eq!(
+        unused, excused,
+        "generate it in sim/src/search/explore/extras/, or give the reason in NOT_DRAWN"
+    );
 }
 
 /// Regenerates the random scenario that the arguments of `trial replay` identify, and runs it as `trial explore` does.

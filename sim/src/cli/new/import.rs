@@ -4,9 +4,9 @@
 //! other settings are listed by name, without their values.
 
 use crate::cli::properties::Property;
-use crate::scenario::given::check;
-use crate::scenario::problem::Problem;
-use crate::scenario::words::Setting;
+use crate::scenarios::given::check;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::words::Setting;
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, ThreadConfig};
 use kafka::era::Era;
 use serde_json::{Map, Value};

@@ -4,16 +4,16 @@
 //! into the file as the expected ones.
 
 use super::description::{ControlPlane, Description};
-use crate::scenario::file::{Batches, Scenario, Verdict};
-use crate::scenario::parse::parse;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::own_applications::longest;
-use crate::scenario::run::run;
-use crate::scenario::source::Source;
-use crate::scenario::step::Workload;
-use crate::scenario::validate::validate;
-use crate::scenario::words::{Span, Table};
-use crate::scenario::write::write;
+use crate::scenarios::file::{Batches, Scenario, Verdict};
+use crate::scenarios::parse::parse;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::own_applications::longest;
+use crate::scenarios::run::run;
+use crate::scenarios::source::Source;
+use crate::scenarios::step::Workload;
+use crate::scenarios::validate::validate;
+use crate::scenarios::words::{Span, Table};
+use crate::scenarios::write::write;
 use clap::ValueEnum;
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -207,7 +207,7 @@ fn steps_of(incident: Incident, description: &Description) -> Result<(&'static s
 mod tests {
     use super::*;
     use crate::cli::new::description::Options;
-    use crate::scenario::compare::differences;
+    use crate::scenarios::compare::differences;
 
     #[test]
     fn every_template_matches_its_verdicts() {

@@ -7,10 +7,10 @@ mod topics;
 
 use super::Outcome;
 use super::out::Out;
-use crate::explore::found::{is_stream, write_whole};
-use crate::scenario::file::schema;
-use crate::scenario::problem::Problem;
-use crate::trace::layout::{page, wrapped};
+use crate::observers::trace::layout::{page, wrapped};
+use crate::scenarios::file::schema;
+use crate::scenarios::problem::Problem;
+use crate::search::explore::found::{is_stream, write_whole};
 use clap::Args;
 use description::{Description, Options};
 pub(super) use incident::random_keys;
@@ -81,7 +81,7 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let (schema_file, schema_name) = schema_for(&path);
     let description = Description::of(&arguments.cluster, arguments.incident)?;
-    let text = crate::jobs::with_spinner("running the new scenario", || {
+    let text = crate::search::jobs::with_spinner("running the new scenario", || {
         text(arguments.incident, &description, &schema_name)
     })?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {

@@ -1,8 +1,8 @@
 //! Reads the output of `kafka-topics.sh --describe`, of any release, with tabs or with spaces between the fields.
 
-use crate::limits::PARTITIONS;
-use crate::scenario::problem::Problem;
-use crate::scenario::source::Source;
+use crate::scenarios::limits::PARTITIONS;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::Source;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A described topic.

@@ -1,10 +1,10 @@
 //! Runs incidents, and measures what they cost the clients.
 
 use super::incidents::{Incident, Subject};
-use crate::jobs::{Jobs, in_parallel};
-use crate::scenario::given::Given;
-use crate::scenario::run::{Budget, RunResult, first_era, run_within};
-use crate::scenario::validate::ValidScenario;
+use crate::scenarios::given::Given;
+use crate::scenarios::run::{Budget, RunResult, first_era, run_within};
+use crate::scenarios::validate::ValidScenario;
+use crate::search::jobs::{Jobs, in_parallel};
 use kafka::time::Micros;
 use serde::Serialize;
 use std::ops::Range;
@@ -45,7 +45,7 @@ pub(super) type Figure = fn(&Cost) -> u64;
 impl Cost {
     fn of(result: &RunResult) -> Cost {
         let (figures, experience) = (&result.figures, result.experience());
-        let three = |latency: &crate::histogram::Histogram| {
+        let three = |latency: &crate::base::histogram::Histogram| {
             Some(
                 [latency.quantile(500)?, latency.quantile(990)?, latency.max()?].map(|Micros(micros)| micros),
             )

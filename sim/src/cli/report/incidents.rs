@@ -3,17 +3,17 @@
 //! Every scenario has the same frame: the applications start, the traffic starts ten seconds later, the incident
 //! begins after another five, and the traffic stops when the cluster has had time to recover.
 
-use crate::scenario::cluster::{ClientSpec, Cluster, Controllers};
-use crate::scenario::eras::has_quorum;
-use crate::scenario::file::{Scenario, Verdict};
-use crate::scenario::given::Given;
-use crate::scenario::problem::Problem;
-use crate::scenario::run::own_applications::{OwnApplications, is_traffic};
-use crate::scenario::run::{first_era, started_cluster};
-use crate::scenario::step::{AddedStep, Step};
-use crate::scenario::validate::{ValidScenario, validate_with};
-use crate::scenario::words::Span;
-use crate::scenario::words::Table;
+use crate::scenarios::cluster::{ClientSpec, Cluster, Controllers};
+use crate::scenarios::eras::has_quorum;
+use crate::scenarios::file::{Scenario, Verdict};
+use crate::scenarios::given::Given;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::own_applications::{OwnApplications, is_traffic};
+use crate::scenarios::run::{first_era, started_cluster};
+use crate::scenarios::step::{AddedStep, Step};
+use crate::scenarios::validate::{ValidScenario, validate_with};
+use crate::scenarios::words::Span;
+use crate::scenarios::words::Table;
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;

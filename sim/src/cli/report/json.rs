@@ -2,8 +2,8 @@
 
 use super::costs::Row;
 use super::{Findings, markdown};
-use crate::scenario::given::Given;
-use crate::trace::layout::harmless;
+use crate::observers::trace::layout::harmless;
+use crate::scenarios::given::Given;
 use serde_json::{Value, json};
 
 /// The beginning of every report in JSON.

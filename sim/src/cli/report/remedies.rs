@@ -5,8 +5,8 @@
 
 use super::costs::{self, Cost, Harm, Row, measured};
 use super::incidents::{Incident, Subject};
-use crate::scenario::given::{Given, belongs_to_somebody};
-use crate::scenario::validate::ValidScenario;
+use crate::scenarios::given::{Given, belongs_to_somebody};
+use crate::scenarios::validate::ValidScenario;
 use std::cmp::Reverse;
 use std::ops::Range;
 

@@ -1,8 +1,8 @@
 //! Finds the settings that allow a loss or an outage. Many of these need a rarer failure than the standard incidents.
 
-use crate::scenario::validate::ValidScenario;
-use crate::scenario::words::{Setting, Table};
-use crate::upgrade::{Features, producers_with_weak_acks};
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::words::{Setting, Table};
+use crate::tools::upgrade::{Features, producers_with_weak_acks};
 
 /// Returns one sentence for each risk. The replicas of the file's topics must have been assigned.
 pub(super) fn of(ready: &ValidScenario) -> Vec<String> {

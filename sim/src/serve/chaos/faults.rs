@@ -3,11 +3,11 @@
 //! A fault depends only on the profile, the seed, its number, and the cluster's nodes and release. It therefore names
 //! no topic and no client. The fault generators of `trial explore` need both.
 
-use crate::explore::draw::{Draw, Draws, Purpose};
-use crate::explore::profile::{AnyProfile, Profile};
-use crate::scenario::eras::has_quorum;
-use crate::scenario::problem::{Problem, list};
-use crate::scenario::validate::ValidScenario;
+use crate::scenarios::eras::has_quorum;
+use crate::scenarios::problem::{Problem, list};
+use crate::scenarios::validate::ValidScenario;
+use crate::search::explore::draw::{Draw, Draws, Purpose};
+use crate::search::explore::profile::{AnyProfile, Profile};
 use kafka::era::{Era, Release};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;

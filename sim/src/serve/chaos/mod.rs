@@ -5,10 +5,10 @@ mod faults;
 
 pub(crate) use faults::{Faults, profile};
 
-use crate::scenario::look::Look;
-use crate::session::{Input, ListError, Next};
-use crate::world::World;
-use crate::world::nodes::Status;
+use crate::base::nodes::Status;
+use crate::scenarios::observe::Look;
+use crate::serve::session::{Input, ListError, Next};
+use crate::simulation::World;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Time;
 use serde_json::{Value, json};

@@ -1,0 +1,85 @@
+//! The released module `trial::checkers`.
+
+pub use crate::base::facts::{Handed, LifeEvent, Observed};
+pub use crate::observers::checkers::{
+    Checks, Context, Finding, PROPERTIES, PropertyInfo, PropertyKind, Violation,
+};
+pub use {from_scratch::*, memory::*, properties::*};
+
+pub mod audit {
+    pub use crate::observers::checkers::audit::{
+        Audit, Audited, DeletedUnread, Fate, MissedTombstone, NeverSent, Records, RemovalCause, Removed, Told,
+    };
+}
+
+pub mod client_side {
+    pub use crate::observers::checkers::client_side::{Anomaly, Kind, anomalies, duplicates_and_disorder};
+}
+
+pub mod consumed {
+    pub use crate::observers::checkers::consumed::Consumed;
+}
+
+pub mod excuse {
+    pub use crate::observers::checkers::excuse::{Excuse, excuse, excuses, knows_nobody};
+}
+
+pub mod from_scratch {
+
+    pub mod full {
+        pub use crate::observers::checkers::from_scratch::full::Full;
+    }
+}
+
+pub mod ledger {
+    pub use crate::observers::checkers::ledger::{
+        FirstValue, Ledger, Order, Outcome, Send, acks_name, name_of,
+    };
+}
+
+pub mod memory {
+
+    pub mod agreements {
+        pub use crate::observers::checkers::memory::agreements::{Agreements, Pair};
+    }
+
+    pub mod ghost {
+        pub use crate::observers::checkers::memory::committed_log::{
+            Committed, CommittedLog, CommittedLog as Ghost, Declared, Deletion, Drop, Link, Log, Read, Seen,
+            StateChange, StateSeen, duplicate, find, first_disagreement, goes_on_alike, holding,
+        };
+    }
+
+    pub mod history {
+        pub use crate::observers::checkers::memory::history::{
+            Change, Committed, CommittedLog, CommittedLog as Ghost, Declared, Deletion, Drop, History, Link,
+            Log, Read, Seen, StateChange, StateSeen, duplicate, find, first_disagreement, goes_on_alike,
+            holding,
+        };
+    }
+
+    pub mod shared_index {
+        pub use crate::observers::checkers::memory::shared_index::SharedIndex;
+    }
+
+    pub mod shared_list {
+        pub use crate::observers::checkers::memory::shared_list::SharedList;
+    }
+
+    pub mod transactions {
+        pub use crate::observers::checkers::memory::transactions::{
+            Count, Decided, End, Input, Transaction, Transactions, decided,
+        };
+    }
+}
+
+pub mod properties {
+
+    pub mod isr_shrinks {
+        pub use crate::observers::checkers::properties::isr_shrinks::{Behind, Moved};
+    }
+
+    pub mod stopped_in_turn {
+        pub use crate::observers::checkers::properties::stopped_in_turn::Untimely;
+    }
+}

@@ -1,0 +1,3 @@
+//! The released module `trial::outages`.
+
+pub use crate::observers::outages::{Outage, Outages, Unread};

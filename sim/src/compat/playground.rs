@@ -1,0 +1,3 @@
+//! The released module `trial::playground`.
+
+pub use crate::tools::playground::{Subject, Tell, answer};

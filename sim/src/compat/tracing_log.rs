@@ -1,0 +1,3 @@
+//! The released module `trial::tracing_log`.
+
+pub use crate::base::tracing_log::{VirtualTime, set_up, set_up_from_environment, subscriber};

@@ -1,0 +1,417 @@
+//! Encodes the messages between group members and their coordinator, for the run hash.
+
+use super::{api_header, epoch, error, head, option_bytes, result, topic_partition};
+use crate::engine::kernel::hash::{RunningHash, two};
+use bytes::Bytes;
+use kafka::command::MemberCommand;
+use kafka::consumer::application::Commits;
+use kafka::messages::ApiKey;
+use kafka::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
+use kafka::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
+use kafka::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
+use kafka::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
+use kafka::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
+use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+use std::sync::Arc;
+
+fn text(hash: &mut RunningHash, text: &str) {
+    hash.put_bytes(text.as_bytes());
+}
+
+fn optional(hash: &mut RunningHash, text: &Option<Arc<str>>) {
+    option_bytes(hash, text.as_deref().map(str::as_bytes));
+}
+
+fn named(hash: &mut RunningHash, list: &[(Arc<str>, Bytes)]) {
+    for (name, bytes) in list {
+        text(hash, name);
+        hash.put_bytes(bytes);
+    }
+}
+
+/// Hashes a command to a consumer in a group.
+pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
+    match command {
+        MemberCommand::Subscribe(topics) => {
+            head(hash, 14, 0, topics.len());
+            topics.iter().for_each(|topic| text(hash, topic.name()));
+        }
+        MemberCommand::SubscribeToPattern(pattern) => {
+            head(hash, 20, 0, 0);
+            text(hash, pattern.text());
+        }
+        MemberCommand::Process(processing) => {
+            let commits: u8 = match processing.commits {
+                Commits::Never => 0,
+                Commits::BeforeWork => 1,
+                Commits::AfterWork => 2,
+                Commits::AfterWorkAsync => 3,
+            };
+            let (once, pauses) = (u64::from(processing.once_per_key), u64::from(processing.pauses));
+            // Pack the consumer's processing options into one 64-bit word of the hash input. The helper `head`, which
+            // encodes the other commands, cannot be used here: it takes a `usize`, which is too small for the options
+            // on 32-bit platforms.
+            let threads = u64::from(processing.threads) | once << 32 | pauses << 33;
+            hash.put(15 | u64::from(commits) << 8 | threads << 16);
+            hash.put(processing.per_record.0);
+        }
+        MemberCommand::Poll(polls) => head(hash, 16, u8::from(*polls), 0),
+        MemberCommand::Pause(partitions, pauses) => {
+            head(hash, 19, u8::from(*pauses), partitions.len());
+            partitions.iter().for_each(|partition| topic_partition(hash, *partition));
+        }
+        MemberCommand::Close => head(hash, 17, 0, 0),
+        MemberCommand::Unsubscribe => head(hash, 18, 0, 0),
+    }
+}
+
+pub(super) fn offset_commit(hash: &mut RunningHash, commit: &OffsetCommitRequest) {
+    api_header(hash, ApiKey::OffsetCommit, 0, commit.partitions.len());
+    text(hash, &commit.group);
+    text(hash, &commit.member);
+    optional(hash, &commit.instance);
+    hash.put_all([commit.generation as u64, commit.retention.map_or(u64::MAX, |retention| retention.0)]);
+    for partition in &commit.partitions {
+        topic_partition(hash, partition.partition);
+        hash.put_all([partition.offset.0 as u64, two(epoch(partition.leader_epoch), 0)]);
+        text(hash, &partition.metadata);
+    }
+}
+
+pub(super) fn offset_commit_response(hash: &mut RunningHash, response: &OffsetCommitResponse) {
+    super::partition_errors(hash, 8, None, &response.partitions);
+}
+
+pub(super) fn offset_fetch(hash: &mut RunningHash, fetch: &OffsetFetchRequest) {
+    let flags = u8::from(fetch.partitions.is_some()) | u8::from(fetch.require_stable) << 1;
+    api_header(hash, ApiKey::OffsetFetch, flags, fetch.partitions.as_ref().map_or(0, Vec::len));
+    text(hash, &fetch.group);
+    fetch.partitions.iter().flatten().for_each(|partition| topic_partition(hash, *partition));
+}
+
+pub(super) fn offset_fetch_response(hash: &mut RunningHash, response: &OffsetFetchResponse) {
+    api_header(hash, ApiKey::OffsetFetch, 0, response.partitions.len());
+    hash.put_two(error(response.error), 0);
+    for (partition, committed) in &response.partitions {
+        topic_partition(hash, *partition);
+        result(hash, committed, |hash, committed| {
+            hash.put_all([committed.offset.0 as u64, two(epoch(committed.leader_epoch), 0)]);
+            text(hash, &committed.metadata);
+        });
+    }
+}
+
+pub(super) fn find_coordinator(hash: &mut RunningHash, find: &FindCoordinatorRequest) {
+    let of_transaction = u8::from(find.key_type == CoordinatorType::Transaction);
+    api_header(hash, ApiKey::FindCoordinator, of_transaction, 0);
+    text(hash, &find.key);
+}
+
+pub(super) fn find_coordinator_response(hash: &mut RunningHash, response: &FindCoordinatorResponse) {
+    api_header(hash, ApiKey::FindCoordinator, 0, 0);
+    result(hash, &response.coordinator, |hash, (broker, node)| hash.put_two(broker.0, i32::from(node.0)));
+}
+
+pub(super) fn join_group(hash: &mut RunningHash, join: &JoinGroupRequest) {
+    api_header(hash, ApiKey::JoinGroup, 0, join.protocols.len());
+    [&join.group, &join.client, &join.member, &join.protocol_type].iter().for_each(|name| text(hash, name));
+    optional(hash, &join.instance);
+    optional(hash, &join.reason);
+    hash.put_all([join.session_timeout.0, join.rebalance_timeout.0]);
+    named(hash, &join.protocols);
+}
+
+pub(super) fn join_group_response(hash: &mut RunningHash, response: &JoinGroupResponse) {
+    api_header(hash, ApiKey::JoinGroup, u8::from(response.skip_assignment), response.members.len());
+    hash.put_two(error(response.error), response.generation);
+    optional(hash, &response.protocol_type);
+    optional(hash, &response.protocol);
+    text(hash, &response.leader);
+    text(hash, &response.member);
+    for member in &response.members {
+        text(hash, &member.member);
+        optional(hash, &member.instance);
+        hash.put_bytes(&member.subscription);
+    }
+}
+
+pub(super) fn heartbeat(hash: &mut RunningHash, heartbeat: &HeartbeatRequest) {
+    api_header(hash, ApiKey::Heartbeat, 0, 0);
+    hash.put(heartbeat.generation as u64);
+    text(hash, &heartbeat.group);
+    text(hash, &heartbeat.member);
+    optional(hash, &heartbeat.instance);
+}
+
+pub(super) fn heartbeat_response(hash: &mut RunningHash, response: &HeartbeatResponse) {
+    api_header(hash, ApiKey::Heartbeat, 0, 0);
+    hash.put_two(error(response.error), 0);
+}
+
+pub(super) fn leave_group(hash: &mut RunningHash, leave: &LeaveGroupRequest) {
+    api_header(hash, ApiKey::LeaveGroup, 0, leave.members.len());
+    text(hash, &leave.group);
+    for member in &leave.members {
+        text(hash, &member.member);
+        optional(hash, &member.instance);
+        optional(hash, &member.reason);
+    }
+}
+
+pub(super) fn leave_group_response(hash: &mut RunningHash, response: &LeaveGroupResponse) {
+    api_header(hash, ApiKey::LeaveGroup, 0, response.members.len());
+    hash.put_two(error(response.error), 0);
+    for member in &response.members {
+        text(hash, &member.member);
+        optional(hash, &member.instance);
+        hash.put_two(error(member.error), 0);
+    }
+}
+
+pub(super) fn sync_group(hash: &mut RunningHash, sync: &SyncGroupRequest) {
+    api_header(hash, ApiKey::SyncGroup, 0, sync.assignments.len());
+    hash.put(sync.generation as u64);
+    text(hash, &sync.group);
+    text(hash, &sync.member);
+    [&sync.instance, &sync.protocol_type, &sync.protocol].iter().for_each(|name| optional(hash, name));
+    named(hash, &sync.assignments);
+}
+
+pub(super) fn sync_group_response(hash: &mut RunningHash, response: &SyncGroupResponse) {
+    api_header(hash, ApiKey::SyncGroup, 0, 0);
+    hash.put_two(error(response.error), 0);
+    optional(hash, &response.protocol_type);
+    optional(hash, &response.protocol);
+    hash.put_bytes(&response.assignment);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka::error::KafkaError;
+    use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
+    use kafka::messages::join_group::JoinedMember;
+    use kafka::messages::leave_group::{LeavingMember, LeftMember};
+    use kafka::messages::offset_commit::OffsetCommitPartition;
+    use kafka::messages::offset_fetch::CommittedOffset;
+    use kafka::messages::{Request, Response};
+    use kafka::time::Micros;
+
+    /// Test helper that adds `$message` to the list `$all`, and then adds one modified copy of the message for each
+    /// closure argument.
+    macro_rules! vary {
+        ($all:ident, $message:expr, $(|$it:ident| $change:expr),* $(,)?) => {
+            let message = $message;
+            $all.push(message.clone().into());
+            $({
+                let mut changed = message.clone();
+                let $it = &mut changed;
+                $change;
+                $all.push(changed.into());
+            })*
+        };
+    }
+
+    fn all_differ<T: std::fmt::Debug>(messages: &[T], encode: impl Fn(&mut RunningHash, &T)) {
+        let mut seen = std::collections::BTreeMap::new();
+        for message in messages {
+            let mut hash = RunningHash::default();
+            encode(&mut hash, message);
+            if let Some(twin) = seen.insert(hash.value(), message) {
+                panic!("two messages have the same encoding:\n{twin:?}\n{message:?}");
+            }
+        }
+    }
+
+    fn x() -> Arc<str> {
+        "x".into()
+    }
+
+    fn p(number: i32) -> TopicPartition {
+        TopicPartition::new("t", number)
+    }
+
+    #[test]
+    fn different_requests_have_different_hashes() {
+        let mut all: Vec<Request> = Vec::new();
+        let committed = OffsetCommitPartition {
+            partition: p(0),
+            offset: Offset(1),
+            leader_epoch: None,
+            metadata: "".into(),
+        };
+        vary!(
+            all,
+            OffsetCommitRequest {
+                group: "g".into(),
+                generation: 1,
+                member: "m".into(),
+                instance: None,
+                retention: None,
+                partitions: vec![committed],
+            },
+            |it| it.group = x(),
+            |it| it.generation = 2,
+            |it| it.member = x(),
+            |it| it.instance = Some("".into()),
+            |it| it.retention = Some(Micros(1)),
+            |it| it.partitions[0].partition = p(1),
+            |it| it.partitions[0].offset = Offset(2),
+            |it| it.partitions[0].leader_epoch = Some(LeaderEpoch(0)),
+            |it| it.partitions[0].metadata = x(),
+            |it| it.partitions.clear(),
+        );
+        vary!(
+            all,
+            OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false },
+            |it| it.group = x(),
+            |it| it.partitions = Some(Vec::new()),
+            |it| it.partitions = Some(vec![p(0)]),
+            |it| it.require_stable = true,
+        );
+        vary!(all, FindCoordinatorRequest::of_group(&"g".into()), |it| it.key = x(), |it| it.key_type =
+            CoordinatorType::Transaction,);
+        vary!(
+            all,
+            JoinGroupRequest {
+                group: "g".into(),
+                client: "c".into(),
+                session_timeout: Micros(1),
+                rebalance_timeout: Micros(1),
+                member: "".into(),
+                instance: None,
+                protocol_type: "consumer".into(),
+                protocols: vec![("range".into(), Bytes::from_static(b"1"))],
+                reason: None,
+            },
+            |it| it.group = x(),
+            |it| it.client = x(),
+            |it| it.session_timeout = Micros(2),
+            |it| it.rebalance_timeout = Micros(2),
+            |it| it.member = x(),
+            |it| it.instance = Some("".into()),
+            |it| it.protocol_type = x(),
+            |it| it.protocols[0].0 = x(),
+            |it| it.protocols[0].1 = Bytes::from_static(b"2"),
+            |it| it.protocols.clear(),
+            |it| it.reason = Some("".into()),
+        );
+        vary!(
+            all,
+            HeartbeatRequest { group: "g".into(), generation: 1, member: "m".into(), instance: None },
+            |it| it.group = x(),
+            |it| it.generation = 2,
+            |it| it.member = x(),
+            |it| it.instance = Some("".into()),
+        );
+        let leaving = LeavingMember { member: "m".into(), instance: None, reason: None };
+        vary!(
+            all,
+            LeaveGroupRequest { group: "g".into(), members: vec![leaving] },
+            |it| it.group = x(),
+            |it| it.members[0].member = x(),
+            |it| it.members[0].instance = Some("".into()),
+            |it| it.members[0].reason = Some("".into()),
+            |it| it.members.clear(),
+        );
+        vary!(
+            all,
+            SyncGroupRequest {
+                group: "g".into(),
+                generation: 1,
+                member: "m".into(),
+                instance: None,
+                protocol_type: None,
+                protocol: None,
+                assignments: vec![("m".into(), Bytes::from_static(b"1"))],
+            },
+            |it| it.group = x(),
+            |it| it.generation = 2,
+            |it| it.member = x(),
+            |it| it.instance = Some("".into()),
+            |it| it.protocol_type = Some("".into()),
+            |it| it.protocol = Some("".into()),
+            |it| it.assignments[0].0 = x(),
+            |it| it.assignments[0].1 = Bytes::from_static(b"2"),
+            |it| it.assignments.clear(),
+        );
+        all_differ(&all, crate::engine::kernel::encoding::request);
+    }
+
+    #[test]
+    fn different_responses_have_different_hashes() {
+        let refused = Some(KafkaError::NotCoordinator);
+        let mut all: Vec<Response> = Vec::new();
+        vary!(
+            all,
+            OffsetCommitResponse { partitions: vec![(p(0), None)] },
+            |it| it.partitions[0].0 = p(1),
+            |it| it.partitions[0].1 = refused,
+        );
+        let committed = CommittedOffset { offset: Offset(1), leader_epoch: None, metadata: "".into() };
+        vary!(
+            all,
+            OffsetFetchResponse { error: None, partitions: vec![(p(0), Ok(committed.clone()))] },
+            |it| it.error = refused,
+            |it| it.partitions[0].0 = p(1),
+            |it| it.partitions[0].1 = Err(KafkaError::NotCoordinator),
+            |it| it.partitions[0].1 = Ok(CommittedOffset { offset: Offset(-1), ..committed.clone() }),
+            |it| it.partitions[0].1 =
+                Ok(CommittedOffset { leader_epoch: Some(LeaderEpoch(0)), ..committed.clone() }),
+            |it| it.partitions[0].1 = Ok(CommittedOffset { metadata: x(), ..committed.clone() }),
+        );
+        vary!(
+            all,
+            FindCoordinatorResponse { coordinator: Ok((BrokerId(1), NodeId(1))) },
+            |it| it.coordinator = Ok((BrokerId(2), NodeId(1))),
+            |it| it.coordinator = Ok((BrokerId(1), NodeId(2))),
+            |it| it.coordinator = Err(KafkaError::CoordinatorNotAvailable),
+        );
+        let member = JoinedMember { member: "m".into(), instance: None, subscription: Bytes::new() };
+        vary!(
+            all,
+            JoinGroupResponse {
+                error: None,
+                generation: 1,
+                protocol_type: None,
+                protocol: None,
+                leader: "m".into(),
+                skip_assignment: false,
+                member: "m".into(),
+                members: vec![member],
+            },
+            |it| it.error = refused,
+            |it| it.generation = 2,
+            |it| it.protocol_type = Some("".into()),
+            |it| it.protocol = Some("".into()),
+            |it| it.leader = x(),
+            |it| it.skip_assignment = true,
+            |it| it.member = x(),
+            |it| it.members[0].member = x(),
+            |it| it.members[0].instance = Some("".into()),
+            |it| it.members[0].subscription = Bytes::from_static(b"1"),
+            |it| it.members.clear(),
+        );
+        vary!(all, HeartbeatResponse { error: None }, |it| it.error = refused);
+        let left = LeftMember { member: "m".into(), instance: None, error: None };
+        vary!(
+            all,
+            LeaveGroupResponse { error: None, members: vec![left] },
+            |it| it.error = refused,
+            |it| it.members[0].member = x(),
+            |it| it.members[0].instance = Some("".into()),
+            |it| it.members[0].error = refused,
+            |it| it.members.clear(),
+        );
+        vary!(
+            all,
+            SyncGroupResponse { error: None, protocol_type: None, protocol: None, assignment: Bytes::new() },
+            |it| it.error = refused,
+            |it| it.protocol_type = Some("".into()),
+            |it| it.protocol = Some("".into()),
+            |it| it.assignment = Bytes::from_static(b"1"),
+        );
+        all_differ(&all, crate::engine::kernel::encoding::response);
+    }
+}

@@ -1,0 +1,159 @@
+//! Message rules: injected faults that hold, delay or drop the messages that match a filter.
+//!
+//! When a message is sent, the rules are checked in the order they were added, and the first matching rule applies. A
+//! rule can be limited to a number of messages. Rules never match the packets that open or close a connection, but
+//! those packets still wait behind a held message. Dropping a message breaks its connection
+//! ([`Network::lose`](super::Network)).
+
+use crate::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
+use kafka::ids::NodeId;
+use kafka::messages::ApiKey;
+use kafka::node::Channel;
+use kafka::time::Micros;
+
+/// The active message rules: injected faults that hold, delay or drop the messages that match.
+#[derive(Clone, Default)]
+pub struct MessageRules {
+    rules: Vec<Rule>,
+    next: u32,
+    /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
+    /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
+    pub(crate) controllers: Vec<NodeId>,
+    /// The node `clients`, which matches every real client in a fault's filter. Nodes with higher ids are real clients.
+    pub(crate) all_clients: Option<NodeId>,
+}
+
+#[derive(Clone)]
+struct Rule {
+    id: MessageRuleId,
+    matches: MessageMatch,
+    fate: MessageFate,
+    taken: u32,
+}
+
+/// What the injected message faults do with one message: send, delay, hold or drop it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// No injected fault matches the message, so it is sent normally.
+    Send,
+    /// The message is delayed by this duration.
+    Late(Micros),
+    /// The message is held until the injected fault with this id is removed.
+    Hold(MessageRuleId),
+    /// An injected fault drops the message, and the TCP connection that carries the message breaks.
+    Lose,
+}
+
+impl MessageRules {
+    /// Adds a message rule: an injected fault that holds, delays or drops matching messages. If several rules match a
+    /// message, the rule that was added first applies.
+    pub fn add(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
+        let id = MessageRuleId(self.next);
+        self.next += 1;
+        self.rules.push(Rule { id, matches, fate, taken: 0 });
+        id
+    }
+
+    /// Removes a rule that holds, delays or drops messages. Does nothing if the rule has already been removed.
+    pub fn remove(&mut self, id: MessageRuleId) {
+        self.rules.retain(|rule| rule.id != id);
+    }
+
+    /// Returns the number of messages that an active injected fault has held, delayed or dropped.
+    pub fn taken(&self, id: MessageRuleId) -> u32 {
+        self.rules.iter().find(|rule| rule.id == id).map_or(0, |rule| rule.taken)
+    }
+
+    /// Returns whether there is no active injected fault that holds, delays or drops messages.
+    pub fn is_empty(&self) -> bool {
+        self.rules.is_empty()
+    }
+
+    /// Returns whether a rule that holds messages of this kind is in force.
+    #[cfg(feature = "cli")]
+    pub(crate) fn holds(&self, message: &crate::engine::kernel::signals::Message) -> bool {
+        self.rules.iter().any(|Rule { matches, fate, .. }| {
+            *fate == MessageFate::Hold
+                && (matches.side == Side::Response) == message.is_response
+                && matches.api.is_none_or(|api| api == message.api)
+                && matches.from.is_none_or(|from| from == message.client)
+                && matches.to.is_none_or(|to| to == message.server)
+        })
+    }
+
+    /// Decides whether to send, delay, hold or drop a request from `opener` to `acceptor`, or its response. If an
+    /// injected fault matches the message, that fault's message count is incremented.
+    #[inline]
+    pub fn judge(
+        &mut self,
+        api: Option<ApiKey>,
+        channel: Channel,
+        side: Side,
+        opener: NodeId,
+        acceptor: NodeId,
+    ) -> Verdict {
+        if self.rules.is_empty() {
+            return Verdict::Send;
+        }
+        let of_quorum = api == Some(ApiKey::Fetch) && channel == Channel::Raft;
+        let names_quorum = |wanted: &MessageMatch| {
+            [wanted.from, wanted.to].into_iter().flatten().any(|node| self.controllers.contains(&node))
+        };
+        let takes = |rule: &&mut Rule| {
+            let wanted = &rule.matches;
+            if of_quorum && !names_quorum(wanted) {
+                return false;
+            }
+            wanted.side == side
+                && (wanted.api.is_none() || wanted.api == api)
+                && wanted
+                    .from
+                    .is_none_or(|from| from == opener || Some(from) == self.all_clients && opener > from)
+                && wanted.to.is_none_or(|to| to == acceptor)
+                && wanted.count.is_none_or(|count| rule.taken < count)
+        };
+        let Some(rule) = self.rules.iter_mut().find(takes) else { return Verdict::Send };
+        rule.taken += 1;
+        match rule.fate {
+            MessageFate::Hold => Verdict::Hold(rule.id),
+            MessageFate::Delay(late) => Verdict::Late(late),
+            MessageFate::Drop => Verdict::Lose,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_rule_that_matches_decides_until_its_count_is_used_up() {
+        let any = MessageMatch { api: None, side: Side::Request, from: None, to: None, count: None };
+        let fetches = MessageMatch { api: Some(ApiKey::Fetch), count: Some(2), ..any.clone() };
+        let to_two = MessageMatch { to: Some(NodeId(2)), ..any.clone() };
+        let mut rules = MessageRules::default();
+        let judge = |rules: &mut MessageRules, api, side, to| {
+            rules.judge(Some(api), Channel::Data, side, NodeId(1), to)
+        };
+        let hold = rules.add(fetches, MessageFate::Hold);
+        rules.add(to_two, MessageFate::Drop);
+        let (two, three) = (NodeId(2), NodeId(3));
+        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, two), Verdict::Hold(hold));
+        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Response, two), Verdict::Send);
+        assert_eq!(judge(&mut rules, ApiKey::Produce, Side::Request, two), Verdict::Lose);
+        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Hold(hold));
+        assert_eq!(
+            judge(&mut rules, ApiKey::Fetch, Side::Request, three),
+            Verdict::Send,
+            "the rule's count of two is used up"
+        );
+        assert_eq!(
+            judge(&mut rules, ApiKey::Fetch, Side::Request, two),
+            Verdict::Lose,
+            "the next rule applies"
+        );
+        rules.remove(hold);
+        rules.add(any, MessageFate::Delay(Micros(5)));
+        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Late(Micros(5)));
+    }
+}

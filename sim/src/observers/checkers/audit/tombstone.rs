@@ -1,0 +1,35 @@
+//! Finds the key of a tombstone that an application has sent, so that reports can name the record `tombstone(key)`.
+
+use crate::base::record_name;
+use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::history::CommittedLog;
+use crate::observers::checkers::memory::log_life::LogLife;
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::log::partition_log::BatchInfo;
+use std::sync::Arc;
+
+/// Returns the label `tombstone(key)` for a `send()` call whose first record is a tombstone. Returns `None` if the key
+/// is not short text, if the tombstone's offset is unknown, or if retention has deleted the tombstone.
+pub(super) fn name(
+    ghost: &CommittedLog,
+    life: Option<&LogLife>,
+    send: &Send,
+    on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
+) -> Option<Arc<str>> {
+    let batch = send.batch?;
+    let offset = match send.outcome {
+        Outcome::Acked(_, Some(offset)) => offset,
+        _ => Some(batch.base_offset).filter(|offset| *offset == batch.last_offset)?,
+    };
+    let key = match life.and_then(|life| life.contents.get(&batch)) {
+        Some(content) => content.records.iter().find(|entry| entry.offset == offset)?.key.clone(),
+        None => {
+            let mut stored = ghost.replicas.iter().flat_map(|seen| on_disk(seen.node, ghost.partition));
+            let stored = stored.find(|stored| BatchInfo::of(&stored.header) == batch)?;
+            let record = stored.records().map_while(Result::ok).find(|record| record.offset == offset);
+            record?.key
+        }
+    };
+    Some(format!("tombstone({})", record_name::own(&key?)?).into())
+}

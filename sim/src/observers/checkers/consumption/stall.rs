@@ -1,0 +1,223 @@
+//! Finds the readers that make no progress when the run ends, and the partitions that have no owner, with the reason.
+
+use super::backlog::{Backlog, Observations, Owner, ReaderAtEnd};
+use crate::base::nodes::Status;
+use crate::observers::checkers::Checks;
+use crate::observers::checkers::consumed::Reader;
+use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::properties::stable_offset_arrives::last_stable;
+use kafka::consumer::Consumer;
+use kafka::consumer::application::Doing;
+use kafka::consumer::member::Member;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::time::{Micros, Time};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+/// How long a reader must have been stuck when the run ends, for the summary to say so.
+pub(super) const SHORTEST_STALL: Micros = Micros(30_000_000);
+
+/// Partitions in which a reader is stuck for the same reason when the run ends.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Stall {
+    pub partitions: Vec<TopicPartition>,
+    /// The longest time for which the reader has been stuck in one of the partitions.
+    pub lasted: Micros,
+    /// The number of records that wait to be processed. It can be zero if the partitions have no owner.
+    pub records: u64,
+    pub reason: String,
+}
+
+/// The inputs for explaining why a reader is stuck.
+struct Diagnosis<'a> {
+    reader: &'a ReaderAtEnd<'a>,
+    history: &'a History,
+    seen: &'a Observations<'a>,
+    /// The consumers that have recently processed a new record.
+    advancing: BTreeSet<NodeId>,
+    /// Whether the reader is the input of a `transform`.
+    is_transform: bool,
+    why_no_owner: OnceCell<String>,
+}
+
+/// Returns the stalls of a reader, one for each reason.
+pub(super) fn stalls(reader: &ReaderAtEnd<'_>, checks: &Checks, seen: &Observations<'_>) -> Vec<Stall> {
+    let partitions = reader.measurements.partitions.iter();
+    let advancing =
+        partitions.filter(|(_, progress)| seen.nodes.now.since(progress.advanced_at) < SHORTEST_STALL);
+    let mut inputs = checks.ledger.transactions.inputs.values().flatten();
+    let diagnosis = Diagnosis {
+        reader,
+        history: &checks.history,
+        seen,
+        advancing: advancing.filter_map(|(partition, _)| Some(reader.owners.get(partition)?.node)).collect(),
+        is_transform: matches!(&reader.reader, Reader::Group(group) if inputs.any(|input| *input.group == **group)),
+        why_no_owner: OnceCell::new(),
+    };
+    let mut stalls: Vec<Stall> = Vec::new();
+    for (partition, backlog) in &diagnosis.reader.backlogs {
+        let Some(since) = diagnosis.since(*partition, backlog) else { continue };
+        let lasted = diagnosis.seen.nodes.now.since(since);
+        let Some(log) = diagnosis.history.get(*partition).filter(|_| lasted >= SHORTEST_STALL) else {
+            continue;
+        };
+        let Some(reason) = diagnosis.reason(log, backlog, since) else { continue };
+        match stalls.iter_mut().find(|stall| stall.reason == reason) {
+            Some(stall) => {
+                stall.partitions.push(*partition);
+                (stall.lasted, stall.records) = (stall.lasted.max(lasted), stall.records + backlog.records);
+            }
+            None => {
+                stalls.push(Stall { partitions: vec![*partition], lasted, records: backlog.records, reason })
+            }
+        }
+    }
+    stalls
+}
+
+impl Diagnosis<'_> {
+    /// Returns since when records have been waiting without any new record of the partition being processed. If no
+    /// record waits, returns since when the partition has had no owner among the running members.
+    fn since(&self, partition: TopicPartition, backlog: &Backlog) -> Option<Time> {
+        match (backlog.oldest, &self.reader.reader) {
+            (Some((_, acknowledged_at)), _) => {
+                Some(acknowledged_at.max(self.reader.measurements.partitions.get(&partition)?.advanced_at))
+            }
+            (None, Reader::Group(group)) if !self.reader.consumers.is_empty() => {
+                (self.seen.unread_since)(group, partition)
+                    .filter(|_| !self.reader.owners.contains_key(&partition))
+            }
+            (None, _) => None,
+        }
+    }
+
+    fn members(&self) -> impl Iterator<Item = (NodeId, &Member)> {
+        self.reader.consumers.iter().filter_map(|(node, consumer)| Some((*node, consumer.member()?)))
+    }
+
+    /// Says why the reader is stuck in a partition. Returns `None` if its owner is only busy with other partitions.
+    fn reason(&self, log: &CommittedLog, backlog: &Backlog, since: Time) -> Option<String> {
+        if self.reader.consumers.is_empty() {
+            return Some(match self.reader.reader {
+                Reader::Group(_) => "it has no running member".to_owned(),
+                Reader::Alone(_) => "it is not running".to_owned(),
+            });
+        }
+        let progress = self.reader.measurements.partitions.get(&log.partition);
+        let recently = |at: Time| {
+            self.seen.nodes.now.since(at) < self.reader.measurements.longest_processing + SHORTEST_STALL
+        };
+        if progress.and_then(|progress| progress.repeated_at).is_some_and(|at| at > since && recently(at)) {
+            return Some(self.why_it_repeats(since));
+        }
+        match (self.reader.owners.get(&log.partition), backlog.oldest) {
+            (Some(owner), Some((first, _))) => self.why_the_owner_waits(owner, log, first),
+            _ => Some(format!(
+                "the partition has no owner, because {}",
+                self.why_no_owner.get_or_init(|| self.why_no_owner())
+            )),
+        }
+    }
+
+    fn why_it_repeats(&self, since: Time) -> String {
+        let measurements = &self.reader.measurements;
+        let mut reason = "it is processing earlier records again".to_owned();
+        if let Some((_, exception)) = measurements.last_failed_commit.as_ref().filter(|(at, _)| *at >= since)
+        {
+            reason += &format!(", because its offset commits fail with {exception}");
+        }
+        let has_no_workers =
+            |it: &Consumer| it.member().is_some_and(|it| it.application.processing.threads == 0);
+        let polling = self.reader.consumers.iter().filter(|(_, consumer)| has_no_workers(consumer));
+        let limit = polling.map(|(_, consumer)| consumer.config().group.max_poll_interval).min();
+        if let Some(limit) = limit.filter(|limit| *limit < measurements.longest_processing) {
+            reason += &format!(
+                ". Processing the records of one poll takes up to {} ms, but max.poll.interval.ms is {}",
+                measurements.longest_processing.millis(),
+                limit.millis()
+            );
+        }
+        reason
+    }
+
+    fn why_no_owner(&self) -> String {
+        let nodes = self.seen.nodes;
+        let Reader::Group(group) = &self.reader.reader else { return "it is not assigned".to_owned() };
+        let all = |test: &dyn Fn(NodeId, &Member) -> bool| self.members().all(|(node, it)| test(node, it));
+        let why = if all(&|_, member| member.application.has_ended()) {
+            "every member has stopped after `poll` threw an exception"
+        } else if all(&|node, member| {
+            nodes.slot(node).status == Status::Paused || member.application.doing == Doing::Nothing
+        }) {
+            "no member calls `poll`"
+        } else if led_offsets_partition(self.history, nodes, group).is_none() {
+            "the group has no coordinator"
+        } else if all(&|node, member| {
+            member.membership.coordinator().is_none_or(|(_, broker)| (self.seen.is_cut)(node, broker))
+        }) {
+            "no member can reach the group coordinator"
+        } else if let Some((began, _)) =
+            self.members().filter_map(|(_, it)| it.membership.join_requests()).min()
+        {
+            let lasted = nodes.now.since(began);
+            if lasted < SHORTEST_STALL {
+                return format!("no member rejoined the group until {} s ago", lasted.millis() / 1000);
+            }
+            "the group is still rebalancing"
+        } else if self.members().any(|(_, member)| matches!(member.application.doing, Doing::Works { .. })) {
+            "a member is still processing records, and has not rejoined the group"
+        } else {
+            "the group has not assigned it to a running member"
+        };
+        why.to_owned()
+    }
+
+    fn why_the_owner_waits(
+        &self,
+        &Owner { node, consumer, has_paused, .. }: &Owner<'_>,
+        log: &CommittedLog,
+        first: Offset,
+    ) -> Option<String> {
+        let (nodes, name) = (self.seen.nodes, self.seen.nodes.name(node));
+        let application = consumer.member().map(|member| &member.application);
+        let leader = log.current_leader().map(|index| &log.replicas[index]);
+        if nodes.slot(node).status == Status::Paused {
+            return Some(format!("the process of {name} is paused"));
+        }
+        match application {
+            Some(it) if it.has_ended() => {
+                return Some(format!("{name} has stopped after `poll` threw an exception"));
+            }
+            Some(it) if it.doing == Doing::Nothing && self.is_transform => {
+                return Some(format!(
+                    "{name} is not calling `poll`; a `transform` polls only after its last transaction has ended"
+                ));
+            }
+            Some(it) if it.doing == Doing::Nothing => {
+                return Some(format!("{name} has stopped calling `poll`"));
+            }
+            _ => {}
+        }
+        let (is_busy, advances) = (self.reader.busy.contains(&node), self.advancing.contains(&node));
+        let Some(leader) = leader.filter(|leader| nodes.slot(leader.node).status == Status::Up) else {
+            return Some("the partition has no leader".to_owned());
+        };
+        Some(if (self.seen.is_cut)(node, leader.node) {
+            format!("{name} cannot reach the leader, {}", nodes.name(leader.node))
+        } else if is_busy && advances {
+            return None;
+        } else if is_busy {
+            format!("{name} is still processing the records of an earlier poll")
+        } else if has_paused {
+            format!("{name} has paused the partition")
+        } else if first >= leader.high_watermark {
+            "the records are not replicated, so the high watermark is below them".to_owned()
+        } else if consumer.reads_committed() && last_stable(log, nodes).is_some_and(|stable| stable <= first)
+        {
+            "an open transaction holds back the last stable offset".to_owned()
+        } else {
+            format!("`poll` returns none of the records to {name}")
+        })
+    }
+}

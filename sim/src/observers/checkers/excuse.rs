@@ -1,0 +1,84 @@
+//! The situations in which a partition or a client makes no progress in a stable cluster although Kafka behaves
+//! correctly. They are computed from the cluster's state, never from the steps of the scenario.
+//!
+//! A partition may have no eligible leader: every ISR member is down, and unclean leader election is disabled or no
+//! other replica is running. Kafka is right to wait, because only the ISR members are sure to have all committed
+//! records.
+//!
+//! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
+//! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
+
+use super::memory::committed_log::{CommittedLog, Deletion, Seen};
+use super::memory::history::History;
+use crate::base::nodes::{Nodes, Process, Status};
+use kafka::ids::{BrokerId, NodeId, TopicPartition};
+
+/// A partition that is unavailable although Kafka behaves correctly, for example because its whole ISR is down.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Excuse {
+    /// The unavailable partition.
+    pub partition: TopicPartition,
+    /// Why the partition is unavailable, as text for a report.
+    pub why: String,
+}
+
+/// Returns every partition that is currently unavailable for a valid reason, such as its whole ISR being down.
+pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
+    let of = |partition| {
+        let why = excuse(history.get(partition)?, nodes)?;
+        Some(Excuse { partition, why })
+    };
+    history.partitions().filter_map(of).collect()
+}
+
+/// Returns whether every broker that a client knows is down.
+pub fn knows_nobody(client: NodeId, nodes: &Nodes) -> bool {
+    known_brokers(client, nodes)
+        .is_some_and(|known| known.iter().all(|node| nodes.slot(*node).status == Status::Down))
+}
+
+/// Returns the brokers that a client knows, or `None` if the node is not a producer or consumer.
+pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> {
+    match &*nodes.slot(client).process {
+        Process::Producer(producer) => Some(producer.known_brokers()),
+        Process::Consumer(consumer) => Some(consumer.known_brokers()),
+        _ => None,
+    }
+}
+
+/// Returns an acceptable reason for a partition to be unavailable, if there is one. Either its topic is being deleted,
+/// or none of its replicas may be elected.
+pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
+    let state = ghost.state.as_ref()?;
+    // A ZooKeeper controller elects no leader for a topic that is marked for deletion, and does not tell the leader
+    // when it removes a replica from the ISR. A new controller deletes no replica of that topic while one is offline.
+    let is_marked = nodes.has_zookeeper() && nodes.control_plane().is_being_deleted(ghost.partition.topic);
+    if is_marked || ghost.deletion == Deletion::Begun {
+        return Some("the topic is being deleted".to_owned());
+    }
+    let can_lead = |seen: &Seen| seen.alive && ghost.in_controller_isr(seen);
+    if ghost.replicas.iter().any(can_lead) {
+        return None;
+    }
+    let allows_unclean = |seen: &Seen| {
+        let view = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        view.is_some_and(|view| view.log.config().unclean_leader_election)
+    };
+    if ghost.replicas.iter().any(|seen| seen.alive && allows_unclean(seen)) {
+        return None;
+    }
+    let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
+    let isr_members = isr.join(",");
+    Some(if isr.len() == 1 {
+        format!("the only member of the ISR [{isr_members}] is down, and no other replica may be elected")
+    } else {
+        format!("every member of the ISR [{isr_members}] is down, and no other replica may be elected")
+    })
+}
+
+/// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.
+pub(super) fn is_below_minimum(ghost: &CommittedLog, nodes: &Nodes) -> bool {
+    let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { return false };
+    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+    view.is_some_and(|view| leader.isr.len() < view.min_insync_replicas)
+}

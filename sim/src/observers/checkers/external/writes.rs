@@ -1,0 +1,284 @@
+//! The Produce requests of external clients: finds each acknowledged batch in the broker's log, stores it in the
+//! ledger, and checks the acknowledgement.
+
+use super::{Answer, Exchange, unambiguous};
+use crate::observers::checkers::Checks;
+use crate::observers::checkers::ledger::Acknowledged;
+use crate::observers::checkers::memory::history::{CommittedLog, holding};
+use crate::observers::checkers::memory::transactions::TransactionKey;
+use crate::observers::checkers::properties::{
+    acked_durable, exactly_once_append, fenced_producer, offset_unique, producer_order,
+};
+use kafka::command::Delivery;
+use kafka::ids::{BrokerId, ConnectionId, NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
+use kafka::log::batch::{BatchHeader, RecordSet};
+use kafka::log::partition_log::BatchInfo;
+use kafka::log::records::TRANSACTIONAL;
+use kafka::messages::Response;
+use kafka::messages::produce::{Acks, ProduceOutcome, ProduceRequest};
+use kafka::time::Time;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// What the checkers remember about external producers.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Writes {
+    /// The latest acknowledged batch of each writer in each partition, with its base sequence.
+    latest: BTreeMap<(Writer, TopicPartition), (i32, BatchInfo)>,
+    /// For each `transactional.id`, the producer that has acquired it most recently, and that producer's client node.
+    owners: BTreeMap<Arc<str>, (ProducerIdAndEpoch, NodeId)>,
+}
+
+/// The batches whose order Kafka guarantees: those of one idempotent producer, or else those of one connection.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Writer {
+    Idempotent(ProducerIdAndEpoch),
+    Connection(ConnectionId),
+}
+
+/// A Produce request in flight.
+#[derive(Clone, Debug)]
+pub(super) struct Produce {
+    acks: Acks,
+    at: Time,
+    parts: Vec<Part>,
+}
+
+/// The records that a Produce request has for one partition.
+#[derive(Clone, Debug)]
+struct Part {
+    partition: TopicPartition,
+    /// The header of the first batch in `set`. Only in message formats before v2 can `set` have several batches.
+    header: BatchHeader,
+    set: RecordSet,
+    transaction: Option<TransactionKey>,
+    /// The client that had taken over the producer's `transactional.id` before the batch was first sent.
+    successor: Option<NodeId>,
+}
+
+impl Part {
+    fn is_idempotent(&self) -> bool {
+        self.header.magic >= 2 && self.header.producer_id >= 0
+    }
+
+    fn producer(&self) -> ProducerIdAndEpoch {
+        (self.header.producer_id, self.header.producer_epoch)
+    }
+}
+
+impl Writes {
+    pub fn on_close(&mut self, connection: ConnectionId) {
+        self.latest.retain(|(writer, _), _| *writer != Writer::Connection(connection));
+    }
+
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        self.latest.retain(|(_, of), _| *of != partition);
+    }
+
+    /// Forgets the batches that are below `start` of their partition.
+    pub fn forget_below(&mut self, start: impl Fn(TopicPartition) -> Offset) {
+        self.latest.retain(|(_, partition), (_, batch)| batch.last_offset >= start(*partition));
+    }
+
+    /// Stores an acknowledged batch. Returns it and the writer's previous batch in the order in which they were sent.
+    fn in_sent_order(
+        &mut self,
+        connection: ConnectionId,
+        part: &Part,
+        batch: BatchInfo,
+    ) -> Option<[BatchInfo; 2]> {
+        let sequence = part.header.base_sequence;
+        if !part.is_idempotent() {
+            // A broker answers the requests of a connection in order.
+            let (_, previous) =
+                self.latest.insert((Writer::Connection(connection), part.partition), (0, batch))?;
+            return Some([previous, batch]);
+        }
+        let key = (Writer::Idempotent(part.producer()), part.partition);
+        let (previous_sequence, previous) = self.latest.insert(key, (sequence, batch))?;
+        // Sequence numbers wrap around after `i32::MAX`. A producer whose state has expired may also restart at 0.
+        match sequence.wrapping_sub(previous_sequence) & i32::MAX {
+            _ if sequence == 0 => None,
+            0 => None,
+            ahead if ahead < 1 << 30 => Some([previous, batch]),
+            _ => Some([batch, previous]),
+        }
+    }
+}
+
+impl Checks {
+    pub(super) fn on_produce_request(&mut self, exchange: Exchange<'_>, request: &ProduceRequest) -> Produce {
+        let at = exchange.nodes.now;
+        let owner =
+            request.transactional_id.as_ref().and_then(|id| self.external.writes.owners.get(id)).copied();
+        let mut parts = Vec::with_capacity(request.partitions.len());
+        for (partition, set) in &request.partitions {
+            let Some(first) = set.entries().first() else { continue };
+            let mut part = Part {
+                partition: *partition,
+                header: first.header,
+                set: set.clone(),
+                transaction: None,
+                successor: None,
+            };
+            let replicas = self.history.get(*partition).into_iter().flat_map(|ghost| &ghost.replicas);
+            let log_end = replicas.map(|seen| seen.end).max().unwrap_or(Offset::ZERO);
+            // Before message format v2, each record is an entry, and two entries of one request can be equal.
+            let mut is_new = false;
+            for entry in set.entries() {
+                let batch = (*partition, entry.header.crc);
+                is_new |= self.ledger.on_attempt(batch, part.is_idempotent(), log_end, at);
+            }
+            if part.is_idempotent() && !self.force[exactly_once_append::INFO.number] {
+                Arc::make_mut(&mut self.force)[exactly_once_append::INFO.number] = true;
+            }
+            if part.is_idempotent() && first.header.attributes & TRANSACTIONAL != 0 {
+                let (id, epoch) = part.producer();
+                part.transaction = Some(self.ledger.transactions.open_external(exchange.node, (id, epoch)));
+                let successor = owner.filter(|(owner, _)| is_new && owner.0 == id && owner.1 > epoch);
+                part.successor = successor.map(|(_, node)| node);
+            }
+            if request.acks == Acks::None {
+                self.external.counts.unacknowledged += set.count();
+            }
+            parts.push(part);
+        }
+        Produce { acks: request.acks, at, parts }
+    }
+
+    /// Stores that a new producer has acquired a `transactional.id`.
+    pub(super) fn on_new_owner(&mut self, id: Arc<str>, producer: ProducerIdAndEpoch, node: NodeId) {
+        let previous = self.external.writes.owners.insert(id, (producer, node));
+        self.external.counts.takeovers += u64::from(previous.is_some());
+    }
+
+    pub(super) fn on_produce_response(
+        &mut self,
+        answer: &mut Answer<'_>,
+        produce: Produce,
+        response: &Response,
+    ) {
+        let outcomes = match response {
+            Response::Produce(response) if produce.acks != Acks::None => response.partitions.as_slice(),
+            _ => &[],
+        };
+        let outcomes = unambiguous(outcomes.iter().map(|outcome| (outcome.partition, outcome)));
+        for part in &produce.parts {
+            let outcome = outcomes.get(&part.partition).copied().flatten();
+            let acked = outcome.and_then(|outcome| Some((outcome, outcome.result.ok()?)));
+            let is_final = acked.is_some() || produce.acks == Acks::None;
+            for entry in part.set.entries() {
+                self.ledger.on_answer((part.partition, entry.header.crc), is_final);
+            }
+            if let Some((outcome, offset)) = acked.filter(|(_, offset)| *offset >= Offset::ZERO) {
+                self.on_ack(answer, &produce, part, (outcome, offset));
+            }
+        }
+    }
+
+    /// Handles the acknowledgement of the records of one partition. The log has them in one batch, or in one batch per
+    /// record if its message format is older than v2.
+    fn on_ack(
+        &mut self,
+        answer: &mut Answer<'_>,
+        produce: &Produce,
+        part: &Part,
+        (outcome, first): (&ProduceOutcome, Offset),
+    ) {
+        let (partition, node, broker) = (part.partition, answer.exchange.node, answer.broker);
+        let is_own = |batch: &BatchInfo| {
+            batch.crc == part.header.crc || outcome.log_append_time == Some(batch.max_timestamp)
+        };
+        let all_ids = self.external.application.record_id.as_ref().map(|id| id.read_all(part.set.entries()));
+        let records = match part.header.magic {
+            // A compressed message set of a format before v2 has no record count in its header.
+            ..2 => part.set.entries().iter().map(|entry| entry.records().count() as u64).sum(),
+            _ => part.set.count(),
+        };
+        let mut done = 0;
+        while done < records {
+            let offset = first + done as i64;
+            let ghost = self.history.get(partition);
+            let batch = ghost.and_then(|ghost| acknowledged_batch(ghost, broker, offset, produce.at, is_own));
+            let in_batch = batch.map_or(u64::MAX, |batch| (batch.last_offset.0 - offset.0) as u64 + 1);
+            let count = in_batch.min(records - done);
+            let ids = all_ids
+                .as_ref()
+                .map(|ids| ids.iter().skip(done as usize).take(count as usize).cloned().collect());
+            done += count;
+            // A broker serves a deleted topic until it learns of the deletion.
+            let is_in_new_topic =
+                batch.is_some() && ghost.is_some_and(|ghost| ghost.replica_of(broker).is_some());
+            if self.external.was_deleted_during(answer, partition)
+                || (self.history.deleted.get(partition).is_some() && !is_in_new_topic)
+            {
+                self.external.counts.forgotten += count;
+                self.external.application.keep_deleted(None, ids);
+                continue;
+            }
+            let is_known = batch.is_some_and(|batch| {
+                self.ledger.send_of(partition, &batch).is_some_and(|earlier| earlier.became(&batch))
+            });
+            if is_known && part.is_idempotent() {
+                // The broker has recognized a retry, and has repeated its acknowledgement.
+                continue;
+            }
+            let counts = &mut self.external.counts;
+            let is_recognized = batch.is_some_and(|batch| batch.crc == part.header.crc);
+            counts.acknowledged += 1;
+            counts.acknowledged_by_all += u64::from(produce.acks == Acks::All);
+            counts.recognized += u64::from(is_recognized);
+            counts.idempotent += u64::from(is_recognized && part.is_idempotent());
+            let (acks, sent_at, count) = (produce.acks, produce.at, count as usize);
+            let acked = Acknowledged { producer: node, partition, acks, sent_at, offset, count, batch };
+            let send = self.ledger.enter_external(counts.acknowledged, acked, answer.exchange.nodes.now);
+            self.external.application.keep_ids(send, ids);
+            if let Some(transaction) = part.transaction {
+                self.ledger.transactions.add_external_batch(transaction, send);
+            }
+            if let Some(successor) = part.successor {
+                self.ledger.transactions.add_send_after_takeover(send, successor);
+            }
+            let connection = answer.exchange.connection;
+            let pair = batch.and_then(|batch| self.external.writes.in_sent_order(connection, part, batch));
+            let delivery = Delivery::Acked { send, partition, base_offset: Some(offset), broker };
+            let (history, context) = (&mut self.history, &mut answer.context(&self.ledger, &self.force));
+            acked_durable::on_delivery(&delivery, history, context);
+            fenced_producer::on_delivery(&delivery, history, context);
+            if is_known {
+                offset_unique::on_delivery(node, &delivery, history, context);
+            }
+            if let (Some(pair), Some(ghost)) = (pair, history.get(partition)) {
+                self.external.counts.ordered += 1;
+                producer_order::on_external_batches(node, pair, ghost, context);
+            }
+        }
+    }
+}
+
+/// Returns the batch that `broker` has acknowledged at `offset`, for a request that was sent at time `since`.
+///
+/// The broker may have truncated the batch while its response was in flight. `is_own` recognizes the batch by its
+/// bytes, which works unless the broker has rewritten the batch, for example to compress it.
+fn acknowledged_batch(
+    ghost: &CommittedLog,
+    broker: BrokerId,
+    offset: Offset,
+    since: Time,
+    is_own: impl Fn(&BatchInfo) -> bool,
+) -> Option<BatchInfo> {
+    let seen = ghost.replica_of(broker);
+    let stored = seen.and_then(|seen| holding(&seen.batches, offset)).copied();
+    if stored.as_ref().is_some_and(&is_own) {
+        return stored;
+    }
+    let recent = ghost.drops.iter().rev().take_while(|drop| drop.at >= since);
+    let dropped = recent.filter(|drop| (drop.batch.base_offset..=drop.batch.last_offset).contains(&offset));
+    let dropped: Vec<_> = dropped.collect();
+    let committed = ghost.committed_with(offset).map(|old| old.batch);
+    let own = dropped.iter().map(|drop| drop.batch).chain(committed).find(&is_own);
+    let truncated = dropped.iter().find(|drop| {
+        seen.is_some_and(|seen| seen.node == drop.node) && ghost.has_led(drop.node, drop.batch.epoch)
+    });
+    own.or(truncated.map(|drop| drop.batch)).or(stored).or(committed)
+}

@@ -1,0 +1,69 @@
+//! The batches of deleted topics, kept so that a late response is not compared with a new topic of the same name.
+//!
+//! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the
+//! deleted topic until it has read the deletion from the metadata log.
+
+use super::committed_log::CommittedLog;
+use super::log_life::LogLife;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
+use kafka::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The batches that each partition of a deleted topic had before the deletion.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct DeletedTopics {
+    partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
+}
+
+/// The batches that any replica of a deleted partition had. If topics with the same name were deleted several times,
+/// the batches of all those topics are included.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct DeletedPartition {
+    /// The base offset and CRC of every batch.
+    batches: BTreeSet<(Offset, u32)>,
+    /// The highest log end offset of any replica of the deleted partition.
+    pub end: Offset,
+    /// An upper bound for the time at which the last record was appended to the deleted partition.
+    pub last_append: Time,
+}
+
+impl DeletedTopics {
+    /// Returns the batches that this partition had before its topic was deleted, or `None` if it was never deleted.
+    #[inline]
+    pub fn get(&self, partition: TopicPartition) -> Option<&DeletedPartition> {
+        self.partitions.get(&partition).map(Arc::as_ref)
+    }
+
+    /// Stores the offset and CRC of each batch of a partition whose topic has just been deleted.
+    pub fn add(&mut self, ghost: &CommittedLog, life: Option<&LogLife>, at: Time) {
+        let deleted = Arc::make_mut(self.partitions.entry(ghost.partition).or_default());
+        let held = ghost.replicas.iter().flat_map(|seen| seen.batches.iter());
+        let held = held.chain(life.into_iter().flat_map(|life| life.originals.keys()));
+        held.chain(ghost.drops.iter().map(|drop| &drop.batch)).for_each(|batch| deleted.add(batch, at));
+    }
+
+    /// Stores the offset and CRC of the batches that a broker has appended to its replica of an already deleted topic.
+    pub fn on_log(&mut self, partition: TopicPartition, log: &[BatchInfo], at: Time) {
+        let Some(deleted) = self.partitions.get_mut(&partition) else { return };
+        for batch in log.iter().rev() {
+            if deleted.holds(batch.base_offset, batch.crc) {
+                break;
+            }
+            Arc::make_mut(deleted).add(batch, at);
+        }
+    }
+}
+
+impl DeletedPartition {
+    /// Returns whether a replica had the batch with this base offset and CRC.
+    pub fn holds(&self, base_offset: Offset, crc: u32) -> bool {
+        self.batches.contains(&(base_offset, crc))
+    }
+
+    fn add(&mut self, batch: &BatchInfo, at: Time) {
+        self.batches.insert((batch.base_offset, batch.crc));
+        (self.end, self.last_append) = (self.end.max(batch.last_offset + 1), at);
+    }
+}

@@ -1,0 +1,123 @@
+//! Finds the partitions in which a property of retention or compaction had nothing to check, or could not be checked.
+//! The absence of a violation says nothing about such a partition, so the summary of the run lists it.
+//!
+//! Only the partitions of non-internal topics are listed, and only if the topic is compacted or its retention limits
+//! differ from Kafka's defaults.
+//!
+//! The property `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
+
+use super::Checks;
+use super::memory::history::CommittedLog;
+use super::memory::log_life::LogLife;
+use super::properties::{compacted_replicas_agree, compaction_keeps_latest, isr_refills, retention_allows};
+use crate::base::nodes::Nodes;
+use kafka::config::TopicConfig;
+use kafka::coordinator::is_internal;
+use kafka::ids::TopicPartition;
+use kafka::time::{Micros, Time};
+
+/// Kafka's default for `retention.ms`, which is 7 days in every release.
+const DEFAULT_RETENTION: Micros = Micros::from_millis(7 * 24 * 3_600_000);
+
+const NOTHING_COMPACTED: &str = "compaction removed no records";
+
+/// A property (a guarantee that the simulator verifies) that a run did not check in one partition.
+pub(crate) struct NotJudged {
+    /// The name of the property.
+    pub property: &'static str,
+    /// The partition in which the property was not checked.
+    pub partition: TopicPartition,
+    /// Why the property was not checked.
+    pub reason: &'static str,
+}
+
+impl Checks {
+    /// Returns the properties that a run which ended at the time `now` did not check, by partition.
+    pub(crate) fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
+        let (mut all, untouched) = (Vec::new(), LogLife::default());
+        for ghost in self.history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name())) {
+            let partition = ghost.partition;
+            let life = self.history.lives.get(partition).unwrap_or(&untouched);
+            let replicas = nodes.brokers().filter_map(|(_, broker)| nodes.replica(broker, partition));
+            let configs: Vec<&TopicConfig> = replicas.map(|view| view.log.config()).collect();
+            // If no replica is running, only the topic's own settings in the cluster metadata are known.
+            let settings = configs.is_empty().then(|| nodes.control_plane().topic_settings(partition.topic));
+            let settings = settings.unwrap_or_default();
+            let has_retention = configs.iter().any(|config| has_own_retention(config))
+                || settings.iter().any(|(name, value)| name.starts_with("retention.") && value != "-1");
+            let is_compacted = configs.iter().any(|config| config.cleanup.compact)
+                || settings.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
+            let mut add = |property, reason: Option<&'static str>| {
+                let is_violated =
+                    self.violations.iter().any(|one| (one.property, one.partition) == (property, partition));
+                all.extend(reason.filter(|_| !is_violated).map(|reason| NotJudged {
+                    property,
+                    partition,
+                    reason,
+                }));
+            };
+            add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));
+            if has_retention {
+                add(
+                    retention_allows::INFO.name,
+                    life.expired.is_empty().then_some("retention deleted no records"),
+                );
+            }
+            if life.is_compacted() || is_compacted {
+                add(compaction_keeps_latest::INFO.name, why_compaction_is_unchecked(life));
+                add(compacted_replicas_agree::INFO.name, why_replicas_are_not_compared(ghost, life));
+            }
+        }
+        all
+    }
+}
+
+/// Returns why `isr-refills` was not checked for a replica of a partition, if a replication throttle is the reason.
+fn why_isr_is_throttled(partition: TopicPartition, nodes: &Nodes, now: Time) -> Option<&'static str> {
+    let metadata = nodes.control_plane();
+    let (state, _) = metadata.partition_state(partition)?;
+    let mut outside = metadata.assignment(partition).iter().filter(|broker| !state.isr.contains(broker));
+    outside.any(|broker| nodes.is_throttled(partition, *broker, now)).then(|| {
+        match metadata.adding(partition) {
+            Some(_) => "the reassignment has NOT FINISHED: a throttle holds back a replica",
+            None => "a throttle keeps a replica out of the ISR",
+        }
+    })
+}
+
+/// Returns whether a topic has a retention limit other than Kafka's default.
+fn has_own_retention(config: &TopicConfig) -> bool {
+    config.cleanup.delete
+        && (config.retention_bytes.is_some()
+            || config.retention_ms.is_some_and(|limit| limit != DEFAULT_RETENTION))
+}
+
+fn has_compaction_removed_records(life: &LogLife) -> bool {
+    !life.cleaned.is_empty() || !life.compacted.is_empty()
+}
+
+/// Returns why `compaction-keeps-latest` was not checked in a partition, or `None` if it was.
+fn why_compaction_is_unchecked(life: &LogLife) -> Option<&'static str> {
+    if life.was_compaction_checked {
+        None
+    } else if has_compaction_removed_records(life) {
+        Some("the compacted batches could not be read")
+    } else {
+        Some(NOTHING_COMPACTED)
+    }
+}
+
+/// Returns why `compacted-replicas-agree` was not checked in a partition at the end of the run, or `None` if it was.
+fn why_replicas_are_not_compared(ghost: &CommittedLog, life: &LogLife) -> Option<&'static str> {
+    if !has_compaction_removed_records(life) {
+        Some(NOTHING_COMPACTED)
+    } else if let Some(exception) = compacted_replicas_agree::exception(ghost) {
+        Some(exception)
+    } else if life.cleaned.is_empty() {
+        Some("the compacted batches were deleted")
+    } else if ghost.current_leader().is_none() {
+        Some("there is no leader")
+    } else {
+        (!life.were_replicas_compared).then_some("no in-sync follower could be compared with the leader")
+    }
+}

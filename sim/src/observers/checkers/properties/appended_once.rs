@@ -1,0 +1,110 @@
+//! `appended-once`: a leader's log does not contain a batch more often than the producer has sent it.
+//!
+//! Without idempotence, a batch that is retried may be appended twice. A batch that is sent once must be appended at
+//! most once.
+//!
+//! The checker knows the batches that producers have in flight or are waiting to retry. It finds them in the log by
+//! their bytes. A batch is no longer checked after its producer has received the acknowledgement or given up.
+//!
+//! Each batch that a leader appends is compared only with the few batches before it in the log. That is cheap, and a
+//! bug that appends a batch twice puts the two copies next to each other.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::{Process, Status};
+use crate::observers::checkers::memory::history::{Change, CommittedLog, Log};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+use kafka::ids::Offset;
+use kafka::log::partition_log::BatchInfo;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::appended_once as usize,
+    name: "appended-once",
+    claim: "if a producer has sent a batch n times, including retries, the leader's log contains at most n \
+         copies of that batch",
+    broken: "a batch was appended more often than it was sent",
+    also_called: "",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "a batch is no longer checked once its producer has received the acknowledgement or has given \
+         up. Records that the application passes to send() twice are not checked",
+};
+
+/// The number of preceding batches that are searched for a duplicate when a leader appends a batch.
+const LOOKBACK: usize = 8;
+
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let seen = &ghost.replicas[change.index];
+    if change.cut || seen.role != Role::Leader {
+        return;
+    }
+    for index in change.kept..seen.batches.len() {
+        let Some(batch) = seen.batches.get(index) else { continue };
+        let near = (index.saturating_sub(LOOKBACK)..index).rev().filter_map(|other| seen.batches.get(other));
+        let Some(first) = near.into_iter().find(|other| is_same(other, batch)).copied() else { continue };
+        let batch = *batch;
+        let Some((appended, sent)) = problem(&batch, &seen.batches, ghost, context) else { continue };
+        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
+        let (first_offset, second_offset) = (first.base_offset, batch.base_offset);
+        context.find(&INFO, ghost, batch.base_offset, || {
+            vec![format!(
+                "{partition}, {broker}: the log has the same batch at offsets {first_offset} and \
+                 {second_offset}. The batch was appended {appended} times, but the producer sent it only \
+                 {sent} times."
+            )]
+        });
+    }
+}
+
+/// Returns whether two batches have the same bytes, ignoring offset and leader epoch.
+fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
+    let bytes = |batch: &BatchInfo| (batch.crc, batch.size, batch.max_timestamp);
+    bytes(one) == bytes(other)
+}
+
+/// Returns how often a batch was appended and how often it was sent. Returns `None` unless it was appended more often.
+pub(in crate::observers::checkers) fn problem(
+    batch: &BatchInfo,
+    log: &Log,
+    ghost: &CommittedLog,
+    context: &Context<'_>,
+) -> Option<(usize, usize)> {
+    if let Some(attempts) = context.ledger.attempts(ghost.partition, batch) {
+        let recent =
+            log.iter().rev().take(LOOKBACK * LOOKBACK).take_while(|other| other.base_offset >= attempts.from);
+        let appended = recent.filter(|other| is_same(other, batch)).count();
+        return (appended > attempts.sent).then_some((appended, attempts.sent));
+    }
+    let sent = times_sent(batch, ghost, context)?;
+    let appended = log.iter().filter(|other| is_same(other, batch)).count();
+    (appended > sent).then_some((appended, sent))
+}
+
+/// Returns how many times a producer has sent a batch, including retries. A producer knows that number only while it is
+/// still waiting for the batch to be acknowledged or to fail. Returns `None` if the number cannot be determined.
+fn times_sent(batch: &BatchInfo, ghost: &CommittedLog, context: &Context<'_>) -> Option<usize> {
+    let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
+    let producers = running.filter_map(|slot| match &*slot.process {
+        Process::Producer(producer) => Some(producer),
+        _ => None,
+    });
+    let mut sent = None;
+    for (waits, times) in producers.flat_map(|producer| producer.unfinished(ghost.partition)) {
+        let is_it = |entry: &BatchInfo| is_same(entry, batch);
+        let alike =
+            waits.records.entries().iter().map(|entry| BatchInfo::of(&entry.header)).filter(is_it).count();
+        if alike == 0 {
+            continue;
+        }
+        if waits.parts().any(|part| context.ledger.is_sent_alike(part.send)) {
+            return None;
+        }
+        *sent.get_or_insert(0) += alike * times as usize;
+    }
+    sent.filter(|_| batch.base_offset >= Offset::ZERO)
+}

@@ -1,0 +1,345 @@
+//! `at-least-once`: a consumer group skips no record.
+//!
+//! A group does not read the records below its committed offset again. So at each commit, every record below the offset
+//! must be processed already or be in progress on a member. If that member dies before it finishes, the record is never
+//! processed.
+//!
+//! The application is at fault if it commits too early. It is also at fault if it passes records to other threads while
+//! `enable.auto.commit` commits their offsets. Kafka is at fault if committed offsets are lost.
+
+use super::{Context, Handed, LifeEvent, PropertyInfo, PropertyKind};
+use crate::base::nodes::{Nodes, Process};
+use crate::observers::checkers::memory::groups_seen::GroupsSeen;
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::consumer::work::RecordRange;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::at_least_once as usize,
+    name: "at-least-once",
+    claim: "when a consumer group commits an offset, its members have processed every earlier record or are \
+         still processing it",
+    broken: "a consumer group skips records and never processes them",
+    also_called: "AtLeastOnce",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "a group may skip records that were deleted before it read them. It may also skip records with \
+         the resulting offset reset (auto.offset.reset), or with seek(). If a topic is deleted and created \
+         again, offsets that were committed for the old topic are not checked",
+};
+
+type Key = (Arc<str>, TopicPartition);
+type Held = (Key, Range<i64>);
+
+/// Tracks which records the consumer applications are processing and which they have processed.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct AtLeastOnce {
+    done: Arc<BTreeMap<Key, Done>>,
+    in_progress: Arc<BTreeMap<NodeId, Vec<Held>>>,
+    /// The (consumer, partition) pairs for which the application has called `seek` and has not polled the partition
+    /// since.
+    pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
+    /// The (group, partition) pairs for which records were polled or processed since the committed offsets were last
+    /// checked.
+    touched: Arc<BTreeSet<Key>>,
+    /// For each partition whose topic was deleted and created again: the highest position that each consumer group has
+    /// reached by polling the new topic.
+    recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
+}
+
+impl AtLeastOnce {
+    /// Remembers an application's `seek` call, so that the records that it skips are not reported as a violation.
+    pub(in crate::observers::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+        if let Handed::Position(partition) = handed {
+            Arc::make_mut(&mut self.pending_seeks).insert((node, *partition));
+        }
+    }
+
+    /// Forgets which records of a deleted partition the consumer groups have processed. A group is not required to
+    /// process the records of a deleted topic.
+    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
+        for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
+            in_progress.retain(|((_, of), _)| *of != partition);
+        }
+        Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
+    }
+
+    /// Updates which records a consumer group is processing and has processed. Called when a consumer's `poll` returns
+    /// records, when its application finishes processing records, and when its position is reset.
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        nodes: &Nodes,
+    ) {
+        let (partition, records) = match delivery {
+            Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
+            Delivery::Worked(RecordRange { partition, from, to }) => (*partition, from.0..to.0),
+            Delivery::PositionReset { partition, from: Some(from), to }
+                if history.get(*partition).is_some_and(|ghost| *from < ghost.deleted) =>
+            {
+                (*partition, from.0..to.0)
+            }
+            _ => return,
+        };
+        let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
+        let Some(member) = consumer.member() else { return };
+        let key = (member.membership.group().clone(), partition);
+        if matches!(delivery, Delivery::PositionReset { .. }) {
+            // The record at the consumer group's position was deleted, so `auto.offset.reset` may skip records. Mark
+            // the skipped records as processed, so that they are not a violation. The summary of the run still reports
+            // them.
+            if let Some(done) = Arc::make_mut(&mut self.done).get_mut(&key) {
+                done.add(records);
+            }
+            return;
+        }
+        if self.recreated.contains_key(&partition) {
+            let mut held = self.in_progress.get(&node).into_iter().flatten();
+            if matches!(delivery, Delivery::Polled { .. }) {
+                let groups = Arc::make_mut(&mut self.recreated).entry(partition).or_default();
+                let polled_to = groups.entry(key.0.clone()).or_default();
+                *polled_to = records.end.max(*polled_to);
+            } else if !held
+                .any(|(of, held)| *of == key && held.start < records.end && records.start < held.end)
+            {
+                // The application has processed records of a topic that has since been deleted and created again. Do
+                // not mark the same offsets as processed in the new topic.
+                return;
+            }
+        }
+        if !self.touched.contains(&key) {
+            Arc::make_mut(&mut self.touched).insert(key.clone());
+        }
+        let done = Arc::make_mut(&mut self.done).entry(key.clone()).or_default();
+        let in_progress = Arc::make_mut(&mut self.in_progress).entry(node).or_default();
+        if let Delivery::Polled { batches, .. } = delivery {
+            let up_to = *done.up_to.get_or_insert(records.start);
+            if self.pending_seeks.contains(&(node, partition)) {
+                // The application called `seek` before this poll, so it skipped the preceding records on purpose. Mark
+                // those records as processed, so that skipping them is not a violation.
+                Arc::make_mut(&mut self.pending_seeks).remove(&(node, partition));
+                done.add(up_to..records.start.max(up_to));
+            }
+            // Transaction markers and aborted records need no processing.
+            let mut next = records.start;
+            for header in batches.iter().map(|batch| &batch.header) {
+                let given = header.base_offset.0.max(next)..header.next_offset().0.min(records.end);
+                if given.is_empty() {
+                    continue;
+                }
+                if next < given.start {
+                    done.add(next..given.start);
+                }
+                next = given.end;
+                match in_progress.last_mut() {
+                    Some((of, held)) if *of == key && held.end == given.start => held.end = given.end,
+                    _ => in_progress.push((key.clone(), given)),
+                }
+            }
+            if next < records.end {
+                done.add(next..records.end);
+            }
+            return;
+        }
+        let left = in_progress.drain(..).flat_map(|(of, held)| {
+            let taken = if of == key { records.clone() } else { held.start..held.start };
+            without(held, &taken).into_iter().map(move |left| (of.clone(), left))
+        });
+        *in_progress = left.collect();
+        done.add(records);
+    }
+
+    /// Called when a consumer process ends. The records that its application was still processing count as unprocessed.
+    pub(in crate::observers::checkers) fn on_process_event(
+        &mut self,
+        node: NodeId,
+        life: LifeEvent,
+        groups: &GroupsSeen,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        if life == LifeEvent::DiskDamaged || !self.in_progress.contains_key(&node) {
+            return;
+        }
+        let dropped = Arc::make_mut(&mut self.in_progress).remove(&node).unwrap_or_default();
+        for (key, _) in dropped {
+            self.check(&key, groups, history, context);
+        }
+    }
+
+    /// Checks that no group has committed an offset beyond an unprocessed record. Only partitions in which a group has
+    /// committed, polled or processed records since the last call are checked.
+    pub(in crate::observers::checkers) fn on_commits(
+        &mut self,
+        groups: &GroupsSeen,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let mut touched = match self.touched.is_empty() {
+            true => BTreeSet::new(),
+            false => std::mem::take(Arc::make_mut(&mut self.touched)),
+        };
+        touched.extend(groups.changed_offsets().iter().cloned());
+        let is_behind = |key: &Key| {
+            let committed = groups.get(&key.0).and_then(|seen| seen.committed.get(&key.1));
+            let up_to = self.done.get(key).and_then(|done| done.up_to);
+            committed.zip(up_to).is_some_and(|((offset, _), up_to)| up_to < offset.0)
+        };
+        let behind: Vec<Key> = touched.into_iter().filter(is_behind).collect();
+        behind.iter().for_each(|key| self.check(key, groups, history, context));
+    }
+
+    /// Marks the records that a group member has skipped with a seek as processed, so that skipping them is not a
+    /// violation. This cannot wait until the member's next poll, because the member can commit its new position before
+    /// it polls.
+    fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
+        for (node, partition) in self.pending_seeks.iter().filter(|(_, partition)| *partition == key.1) {
+            let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
+            let is_member = consumer.member().is_some_and(|member| *member.membership.group() == key.0);
+            let Some(position) = consumer.position(*partition).filter(|_| is_member) else { continue };
+            let Some(done) = Arc::make_mut(&mut self.done).get_mut(key) else { continue };
+            if let Some(up_to) = done.up_to {
+                done.add(up_to..position.0.max(up_to));
+            }
+        }
+    }
+
+    /// Stops counting records as in progress if their application has dropped them after an exception.
+    fn forget_dropped_records(&mut self, key: &Key, nodes: &Nodes) {
+        let has_dropped = |node: &&NodeId| {
+            let application = nodes.member(**node).map(|member| &member.application);
+            application.is_some_and(|it| it.dropped_before().is_some() && !it.has_work_of(key.1))
+        };
+        for node in self.in_progress.keys().filter(has_dropped).copied().collect::<Vec<_>>() {
+            Arc::make_mut(&mut self.in_progress).entry(node).or_default().retain(|(of, _)| of != key);
+        }
+    }
+
+    fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
+        let (group, partition) = key;
+        let committed = groups.get(group).and_then(|seen| seen.committed.get(partition));
+        let (Some((committed, _)), Some(ghost)) = (committed.copied(), history.get(*partition)) else {
+            return;
+        };
+        if let Some(polled_to) = self.recreated.get(partition) {
+            // The topic was recreated, so skip a committed offset that belongs to the deleted topic. That is the case
+            // if the group coordinator has removed the offset. It is also the case if the group has not polled that far
+            // in the new topic.
+            let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
+            if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
+                return;
+            }
+        }
+        self.excuse_skipped_records(key, context.nodes);
+        self.forget_dropped_records(key, context.nodes);
+        let start = ghost.replicas.iter().map(|replica| replica.start.0).fold(ghost.deleted.0, i64::max);
+        let mut open = self.done.get(key).map(|done| done.gaps(start, committed.0)).unwrap_or_default();
+        for (of, held) in self.in_progress.values().flatten() {
+            if of == key {
+                open = open.into_iter().flat_map(|gap| without(gap, held)).collect();
+            }
+        }
+        for gap in open {
+            let Range { start, end } = gap;
+            let unprocessed_offsets = match end - start {
+                1 => format!("offset {start}"),
+                _ => format!("offsets {start} to {last}", last = end - 1),
+            };
+            let line = format!(
+                "group {group} has committed offset {committed} of {partition}, but no member has \
+                 processed {unprocessed_offsets}, and no member will."
+            );
+            context.find(&INFO, ghost, Offset(start), || vec![line]);
+            // Mark the offsets that the consumer group skipped as processed, so that the skip is reported as a
+            // violation only once.
+            Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(gap);
+        }
+    }
+}
+
+/// Returns the parts of the offset range `all` that are not in `others`.
+fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
+    let before = all.start..all.end.min(others.start);
+    let behind = all.start.max(others.end)..all.end;
+    match others.is_empty() {
+        true => vec![all],
+        false => [before, behind].into_iter().filter(|part| !part.is_empty()).collect(),
+    }
+}
+
+/// The offsets of a partition that a consumer group has processed. Offsets below the first one that the group polled
+/// are ignored.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct Done {
+    /// The consumer group has processed all records of the partition from its first polled offset up to, but not
+    /// including, this offset.
+    up_to: Option<i64>,
+    /// The offset ranges that the consumer group has processed out of order, above the first unprocessed offset
+    /// (`up_to`). Maps the start offset of each range to its end offset.
+    beyond: BTreeMap<i64, i64>,
+}
+
+impl Done {
+    /// Marks a range of offsets as processed.
+    pub fn add(&mut self, done: Range<i64>) {
+        let adjacent = self.beyond.range(..=done.start).next_back().filter(|(_, end)| **end >= done.start);
+        let end = self.beyond.entry(adjacent.map_or(done.start, |(start, _)| *start)).or_default();
+        *end = done.end.max(*end);
+        let mut up_to = self.up_to.unwrap_or(done.start);
+        while let Some(entry) = self.beyond.first_entry().filter(|entry| *entry.key() <= up_to) {
+            up_to = up_to.max(entry.remove());
+        }
+        self.up_to = Some(up_to);
+    }
+
+    /// Returns the offset ranges in `start..committed` whose records the consumer group has not processed.
+    pub fn gaps(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
+        let Some(up_to) = self.up_to else { return Vec::new() };
+        let all = up_to.max(start)..committed;
+        let mut open: Vec<Range<i64>> = Some(all).filter(|all| !all.is_empty()).into_iter().collect();
+        for (from, to) in &self.beyond {
+            open = open.into_iter().flat_map(|gap| without(gap, &(*from..*to))).collect();
+        }
+        open
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gaps_are_the_unprocessed_ranges() {
+        let mut done = Done::default();
+        assert!(done.gaps(0, 9).is_empty(), "the group has polled nothing yet");
+        done.up_to = Some(2);
+        done.add(5..7);
+        assert_eq!(done.gaps(0, 9), [2..5, 7..9]);
+        assert_eq!(done.gaps(4, 9), [4..5, 7..9], "the first records were deleted");
+        assert_eq!(done.gaps(0, 2), []);
+        done.add(2..5);
+        assert_eq!(done.up_to, Some(7));
+        assert!(done.beyond.is_empty());
+        assert_eq!(done.gaps(0, 7), []);
+    }
+
+    #[test]
+    fn without_subtracts_an_offset_range() {
+        let left = |others: Range<i64>| -> Vec<(i64, i64)> {
+            without(2..9, &others).into_iter().map(|part| (part.start, part.end)).collect()
+        };
+        assert_eq!(left(4..6), [(2, 4), (6, 9)]);
+        assert_eq!(left(0..3), [(3, 9)]);
+        assert_eq!(left(2..9), []);
+        assert_eq!(left(5..5), [(2, 9)]);
+    }
+}

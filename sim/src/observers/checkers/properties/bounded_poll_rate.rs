@@ -1,0 +1,109 @@
+//! `bounded-poll-rate`: a waiting consumer does not busy-loop.
+//!
+//! Inside `poll` the client runs a loop. Each iteration should block until a response arrives or a timer is due. If the
+//! client computes a wait time of zero, it busy-loops. The application still sees an ordinary `poll` call that returns
+//! after its timeout.
+//!
+//! So the checker counts the iterations in which the client received nothing, not the application's calls. The
+//! simulator combines consecutive iterations of that kind into one event, and reports their number to the checker.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Process;
+use crate::observers::checkers::memory::groups_seen::offsets_partition;
+use crate::observers::checkers::memory::history::History;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+use kafka::time::{Micros, Time};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::bounded_poll_rate as usize,
+    name: "bounded-poll-rate",
+    claim: "the loop inside a consumer's `poll` runs at most 10000 times a second while no data arrives",
+    broken: "a waiting consumer busy-loops and uses a whole CPU",
+    also_called: "KAFKA-10134",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "this property does not apply to consumers without a group",
+};
+
+/// The maximum number of iterations per second of the loop inside `poll`. At this rate the loop uses a tenth of a CPU
+/// or more. A consumer that blocks correctly needs about ten iterations per second. The limit is high enough to
+/// tolerate a few milliseconds of busy looping between the end of a wait and the arrival of the response.
+const MAX_ITERATIONS_PER_SECOND: u64 = 10_000;
+const SECOND: Micros = Micros(1_000_000);
+
+/// For each consumer, the number of iterations of the loop inside `poll` in which it received nothing.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Iterations>>);
+
+/// Counts the iterations of one consumer's `poll` loop in the current one-second window. The window began at `since`.
+#[derive(Copy, Clone, Default, Debug)]
+struct Iterations {
+    since: Time,
+    count: u64,
+}
+
+impl Iterations {
+    /// Counts `turns` more iterations of the loop inside a consumer's `poll`, at time `now`. Returns whether the
+    /// consumer has exceeded the allowed number of iterations per second, which indicates a busy loop.
+    fn add(&mut self, turns: u64, now: Time) -> bool {
+        if now >= self.since + SECOND {
+            *self = Iterations { since: now, count: 0 };
+        }
+        self.count += turns;
+        self.count > MAX_ITERATIONS_PER_SECOND
+    }
+}
+
+impl BoundedPollRate {
+    /// Counts `turns` more iterations in which the loop inside a consumer's `poll` received nothing. Reports a
+    /// violation if the consumer is busy-looping.
+    pub(in crate::observers::checkers) fn on_turns(
+        &mut self,
+        node: NodeId,
+        turns: u64,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let slot = context.nodes.slot(node);
+        let Process::Consumer(consumer) = &*slot.process else { return };
+        let Some(member) = consumer.member() else { return };
+        let counted = Arc::make_mut(&mut self.0).entry(node).or_default();
+        if !counted.add(turns, context.at) {
+            return;
+        }
+        let Some(ghost) = offsets_partition(history, context.nodes, member.membership.group()) else {
+            return;
+        };
+        let (count, elapsed) = (counted.count, context.at.since(counted.since).millis());
+        let (consumer_name, polls) = (slot.name.clone(), member.application.polls);
+        context.find(&INFO, ghost, Offset(i64::from(node.0)), || {
+            vec![
+                format!(
+                    "{consumer_name}: the loop inside `poll` has run {count} times in {elapsed} ms without \
+                     receiving anything."
+                ),
+                format!(
+                    "The consumer's thread is RUNNABLE in KafkaConsumer.poll. The application has \
+                         called `poll` {polls} times in total."
+                ),
+            ]
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_is_ten_thousand_iterations_a_second() {
+        let mut turns = Iterations::default();
+        assert!(!turns.add(10_000, Time(10_000_000)));
+        assert!(!turns.add(10_000, Time(11_000_000)), "a new one-second window has started");
+        assert!(turns.add(1, Time(11_999_999)));
+    }
+}

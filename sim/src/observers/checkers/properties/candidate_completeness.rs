@@ -1,0 +1,115 @@
+//! `candidate-completeness`: every running member of the controller's ISR has every committed record.
+//!
+//! The controller elects a leader from its ISR without inspecting any log, so this property is what makes a clean
+//! election safe. Once it is violated, the next election can lose records.
+//!
+//! A broker that has lost records stays in the ISR until the controller detects the broker's failure. So a restarted
+//! broker is not checked until it has heard from the controller. By then the controller has either fenced the broker or
+//! elected it.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::committed_log::{Committed, Drop};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::candidate_completeness as usize,
+    name: "candidate-completeness",
+    claim: "every running member of the controller's ISR has every committed record",
+    broken: "a member of the ISR lacks a committed record",
+    also_called: "StrongIsr, LeaderCandidateCompleteness",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "this property does not apply to data losses that the settings allow. A broker that has \
+         restarted and lost records is not checked until it hears from the controller. A replica is not \
+         checked once a reassignment removes it",
+};
+
+/// The maximum number of missing records that a report names.
+const MOST_NAMED: usize = 4;
+
+pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    for index in 0..ghost.replicas.len() {
+        check(index, ghost, context);
+    }
+}
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if change.committed_from < ghost.committed.len() {
+        on_state(ghost, context);
+    } else if change.cut
+        || change.role_changed
+        || ghost.replicas[change.index].complete < ghost.committed.len()
+    {
+        check(change.index, ghost, context);
+    }
+}
+
+fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    if !is_candidate(ghost, index) {
+        return;
+    }
+    let Some(missing) = ghost.first_missing(index) else { return };
+    let Some(lost) = ghost.first_unexcused(index, missing).cloned() else { return };
+    let all = ghost.missing(index, MOST_NAMED + 1);
+    let seen = &ghost.replicas[index];
+    let name = context.nodes.name(seen.node).to_owned();
+    let report = || {
+        let named = &all[..all.len().min(MOST_NAMED)];
+        let promise = |one: &Committed| context.ledger.promise(ghost, one, context.nodes);
+        let mut promised = named.iter().map(promise).collect::<Vec<_>>().join("; ");
+        if all.len() > MOST_NAMED {
+            promised += "; more records are also affected";
+        }
+        // The ISR member lacks committed records. For the violation report, group those records by the time and the
+        // cause of their loss.
+        let mut fates: Vec<(Option<_>, Vec<String>)> = Vec::new();
+        for one in named {
+            let dropped = |drop: &&Drop| drop.batch == one.batch && drop.node == seen.node;
+            let drop = ghost.drops.iter().rev().find(dropped);
+            let fate = drop.map(|drop| (drop.at.millis().to_string(), drop.why.to_string()));
+            let record = context.ledger.name(ghost.partition, &one.batch);
+            match fates.iter_mut().find(|(known, _)| *known == fate) {
+                Some((_, records)) => records.push(record),
+                None => fates.push((fate, vec![record])),
+            }
+        }
+        let fates: Vec<String> = fates
+            .into_iter()
+            .map(|(fate, records)| {
+                let records = if named.len() == 1 { "the record".to_owned() } else { records.join(" and ") };
+                match fate {
+                    Some((time, cause)) => {
+                        format!("the replica removed {records} from its log at {time} ms due to {cause}")
+                    }
+                    None if named.len() == 1 => {
+                        "the replica's log lacks the batch that contained the record".to_owned()
+                    }
+                    None => format!("the replica's log lacks the batch that originally contained {records}"),
+                }
+            })
+            .collect();
+        let what_is_missing = fates.join(" and ");
+        vec![format!(
+            "{committed_records}: {broker} is in the ISR and may be elected leader, but {what_is_missing}.",
+            committed_records = promised,
+            broker = name
+        )]
+    };
+    let lines = report();
+    context.find(&INFO, ghost, lost.batch.base_offset, || lines);
+}
+
+/// Returns whether the controller may choose this replica in a clean election.
+pub(in crate::observers::checkers) fn is_candidate(ghost: &CommittedLog, index: usize) -> bool {
+    let seen = &ghost.replicas[index];
+    let fenced = seen.role == Role::Idle && ghost.lossy.contains(&seen.node);
+    seen.alive && !fenced && ghost.in_controller_isr(seen) && !ghost.is_leaving(seen)
+}

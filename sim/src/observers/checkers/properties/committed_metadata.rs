@@ -1,0 +1,48 @@
+//! `committed-metadata`: the leader of the metadata quorum has every record that was ever committed.
+//!
+//! A record is committed when a majority has it. A candidate is elected only if its log is at least as recent as the
+//! logs of a majority. The two majorities overlap.
+//!
+//! With a static voter set, a controller whose disk was wiped still votes. Its vote can elect a leader that lacks
+//! committed records (KAFKA-14077).
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::quorum_seen::{Leading, QuorumSeen};
+use kafka::era::Release;
+use kafka::raft::metadata_log::MetadataLog;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::committed_metadata as usize,
+    name: "committed-metadata",
+    claim: "the leader of the metadata quorum has every metadata record that was ever committed",
+    broken: "committed metadata is lost",
+    also_called: "Raft's LeaderCompleteness",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 3, 0),
+    source: "KIP-595",
+    excused: "this property is not checked in clusters with ZooKeeper, or when half or more of the \
+         controllers have lost records from their disks",
+};
+
+pub(in crate::observers::checkers) fn on_leading(
+    leading: &Leading<'_>,
+    seen: &QuorumSeen,
+    context: &mut Context<'_>,
+) {
+    if !leading.begins || !leading.is_newest {
+        return;
+    }
+    let Some(missing) = seen.first_missing(leading.start, leading.batches) else { return };
+    if seen.is_excused(context.nodes) {
+        return;
+    }
+    let lost = seen.committed.get(missing).expect("`missing` is an index of the committed log").base_offset;
+    let last = seen.committed.last().expect("the committed log is not empty").last_offset;
+    let (controller, epoch) = (context.nodes.name(leading.node).to_owned(), leading.epoch);
+    context.find_in(&INFO, MetadataLog::partition(), lost, || {
+        vec![format!(
+            "{controller} leads the quorum in epoch {epoch}, but lacks the committed records from offset \
+             {lost} to {last}."
+        )]
+    });
+}

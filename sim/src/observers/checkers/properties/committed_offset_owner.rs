@@ -1,0 +1,118 @@
+//! `committed-offset-owner`: only the member that owns a partition can commit offsets for it.
+//!
+//! A consumer that was removed from the group, or has missed a generation, may still believe that it owns a partition.
+//! Its commits must be rejected, because the new owner is at a different position.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Process;
+use crate::observers::checkers::memory::groups_seen::{GroupSeen, GroupsSeen, Owner, current};
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::committed_offset_owner as usize,
+    name: "committed-offset-owner",
+    claim: "an offset commit is accepted only if the member owns the partition in the current generation of the group",
+    broken: "a consumer commits an offset for a partition that it does not own",
+    also_called: "CommittedOffsetOwner",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "this property does not apply to a member that owned the partition when it sent the commit",
+};
+
+/// Called when a consumer receives a successful response to an offset commit. Checks that the consumer owned the
+/// partition for which it committed.
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    groups: &GroupsSeen,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::Committed { offsets, result: Ok(()), .. } = delivery else { return };
+    let nodes = context.nodes;
+    let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
+    let Some(membership) = consumer.member().map(|member| &member.membership) else { return };
+    if membership.is_alone() {
+        // Skip a consumer that is not a group member. The coordinator accepts offset commits from such a consumer only
+        // while the group is empty.
+        return;
+    }
+    let (Some(group), Some(seen)) = (current(nodes, membership.group()), groups.get(membership.group()))
+    else {
+        return;
+    };
+    let committer = Owner::of(membership.instance(), membership.client());
+    for (partition, offset) in offsets {
+        let stored = group.offsets.get(partition).filter(|record| record.committed.offset == *offset);
+        let Some(appended_at) = stored.map(|record| record.appended_at) else { continue };
+        if !is_by_non_owner(seen, *partition, appended_at, &committer) {
+            continue;
+        }
+        let Some(ghost) = history.get(*partition) else { continue };
+        let (consumer_name, group_name, generation) = (nodes.name(node), &group.name, seen.generation);
+        let line = format!(
+            "{consumer_name} committed offset {offset} of {partition}, but does not own the partition in \
+             generation {generation} of group {group_name}."
+        );
+        context.find(&INFO, ghost, *offset, || vec![line]);
+    }
+}
+
+/// Returns whether an offset commit came from a group member that does not own the partition. Returns false for a
+/// commit that was appended to `__consumer_offsets` before the group's latest partition assignment took effect.
+fn is_by_non_owner(
+    seen: &GroupSeen,
+    partition: TopicPartition,
+    appended_at: Offset,
+    committer: &Owner,
+) -> bool {
+    let owners = seen.owners.get(&partition);
+    appended_at >= seen.owners_from && !owners.is_some_and(|owners| owners.contains(committer))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka::time::Time;
+
+    #[test]
+    fn only_the_owner_may_commit_in_the_latest_generation() {
+        let partition = TopicPartition::new("t", 0);
+        let mut seen = GroupSeen::new(Time::ZERO);
+        seen.owners.insert(partition, vec![Owner::of(None, "consumer-2")]);
+        seen.owners_from = Offset(10);
+        for (partition, appended_at, client, foreign) in [
+            (partition, 10, "consumer-2", false),
+            (partition, 10, "consumer-1", true),
+            // A commit from the group's previous generation is not a violation. The consumer need not own the partition
+            // in the current generation.
+            (partition, 9, "consumer-1", false),
+            (TopicPartition::new("t", 1), 10, "consumer-2", true),
+        ] {
+            let committer = Owner::of(None, client);
+            assert_eq!(
+                is_by_non_owner(&seen, partition, Offset(appended_at), &committer),
+                foreign,
+                "{client}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_static_member_is_identified_by_its_instance_id() {
+        let partition = TopicPartition::new("t", 0);
+        let mut seen = GroupSeen::new(Time::ZERO);
+        seen.owners.insert(partition, vec![Owner::of(Some(&"pod-0".into()), "consumer-1")]);
+        for (instance, client, foreign) in
+            [(Some("pod-0"), "consumer-2", false), (Some("pod-1"), "consumer-1", true), (None, "pod-0", true)]
+        {
+            let committer = Owner::of(instance.map(Into::into).as_ref(), client);
+            assert_eq!(is_by_non_owner(&seen, partition, Offset(10), &committer), foreign, "{committer:?}");
+        }
+    }
+}

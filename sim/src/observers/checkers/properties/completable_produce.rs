@@ -1,0 +1,48 @@
+//! `ripe-produce`: a delayed produce request completes as soon as the high watermark has passed its batches.
+//!
+//! A produce request with `acks=all` waits in the purgatory until all its batches are committed. The code that advances
+//! the high watermark or changes the ISR must try to complete the waiting requests. If it does not, the request times
+//! out and the producer retries records that are already committed.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::completable_produce as usize,
+    name: "ripe-produce",
+    claim: "a produce request that waits for the high watermark completes as soon as the high watermark \
+         has passed all its batches",
+    broken: "a produce request keeps waiting although its records are committed",
+    also_called: "",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "none",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let seen = &ghost.replicas[change.index];
+    if seen.role != Role::Leader {
+        return;
+    }
+    let broker = context.nodes.broker(change.node);
+    if !broker.is_some_and(|broker| broker.has_completable_produce(ghost.partition)) {
+        return;
+    }
+    let leader = context.nodes.name(change.node).to_owned();
+    let high_watermark = seen.high_watermark;
+    context.find(&INFO, ghost, high_watermark, || {
+        vec![format!(
+            "{partition}: a produce request still waits on {leader}, although the high watermark \
+             ({high_watermark}) has passed its records.",
+            partition = ghost.partition
+        )]
+    });
+}

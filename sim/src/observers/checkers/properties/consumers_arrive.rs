@@ -1,0 +1,62 @@
+//! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
+
+use super::excuse::knows_nobody;
+use super::stable_offset_arrives::last_stable;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::{Process, Status};
+use crate::observers::checkers::deletion::writes_to_deleted_topic;
+use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
+use crate::observers::checkers::memory::history::History;
+use kafka::consumer::member::Member;
+use kafka::era::Release;
+use kafka::ids::NodeId;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::consumers_arrive as usize,
+    name: "consumers-arrive",
+    claim: "at the end of the run every running consumer has read all its partitions up to the high watermark",
+    broken: "a consumer never reaches the high watermark",
+    also_called: "Liveness: consumers make progress",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "a consumer need not catch up if: the partition has no leader; every broker that the consumer \
+         knows is down; its group has no coordinator; its application has stopped; or its application writes \
+         its output to a deleted topic",
+};
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    let nodes = context.nodes;
+    for (index, slot) in nodes.slots.iter().enumerate().filter(|(_, slot)| slot.status == Status::Up) {
+        let Process::Consumer(consumer) = &*slot.process else { continue };
+        if knows_nobody(NodeId(index as u16), nodes) {
+            continue;
+        }
+        // A group member need not keep reading in three cases.
+        // - Its `poll` threw a fatal exception.
+        // - Its application is blocked writing to a deleted topic.
+        // - Its group has no coordinator, so the member may wait forever for an offset commit.
+        let stays = |member: &Member| {
+            member.application.has_ended()
+                || writes_to_deleted_topic(member.membership.group(), history, context)
+                || led_offsets_partition(history, nodes, member.membership.group()).is_none()
+        };
+        if consumer.member().is_some_and(stays) {
+            continue;
+        }
+        for partition in history.partitions() {
+            let Some(ghost) = history.get(partition) else { continue };
+            let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
+            let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
+            let end = stable.unwrap_or(leader.high_watermark);
+            let Some(position) = consumer.position(partition).filter(|at| *at < end) else { continue };
+            let limit_name =
+                if end < leader.high_watermark { "last stable offset" } else { "high watermark" };
+            let line = format!(
+                "{consumer} has read {partition} only up to offset {position}, but the {limit_name} is {end}.",
+                consumer = slot.name
+            );
+            context.find(&INFO, ghost, position, || vec![line]);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! `coordinator-loads`: a new group coordinator knows every offset that the group has committed.
+//!
+//! A new coordinator loads its partition of `__consumer_offsets` and responds from the loaded state. If it misses a
+//! commit that is in its log, the group loses that commit and processes the records again.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::groups_seen::GroupsSeen;
+use crate::observers::checkers::memory::history::History;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::coordinator_loads as usize,
+    name: "coordinator-loads",
+    claim: "a new coordinator of a group knows every committed offset that is in its own log",
+    broken: "a new group coordinator has not loaded a committed offset from its log",
+    also_called: "CoordinatorLoads",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "this property does not apply to an offset commit whose record or commit marker was lost from \
+         __consumer_offsets",
+};
+
+/// Checks that a new group coordinator has loaded every committed offset in its log. Does nothing unless this replica's
+/// broker has just become the coordinator.
+pub(in crate::observers::checkers) fn on_mark(
+    node: NodeId,
+    partition: TopicPartition,
+    groups: &GroupsSeen,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Some(taken_over) = groups.taken_over(node, partition, context.nodes) else { return };
+    let (Some(ghost), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else { return };
+    let Some(log) = broker.replica(partition).map(|view| view.log) else { return };
+    for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
+    {
+        let group = taken_over.group(name);
+        for (consumed_partition, stored) in &seen.stored {
+            let known = group
+                .and_then(|group| group.offsets.get(consumed_partition))
+                .map(|record| record.appended_at);
+            if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset())
+                || stored.is_replaced_in(log)
+            {
+                continue;
+            }
+            // Do not report the offset commit as missed if the coordinator has loaded it as a pending offset of an open
+            // transaction. That happens if the `__consumer_offsets` log has lost the transaction's commit marker.
+            let mut pending = group.into_iter().flat_map(|group| &group.pending_txn_offsets);
+            if pending.any(|(producer, offsets)| {
+                offsets.get(consumed_partition).is_some_and(|record| record.appended_at >= stored.appended_at)
+                    && log.open_transaction(*producer).is_some_and(|first| first <= stored.appended_at)
+            }) {
+                continue;
+            }
+            let (broker_name, offset) = (context.nodes.name(node), stored.offset);
+            let line = format!(
+                "{broker_name} has become the coordinator of group {name}, but has not loaded the group's committed \
+                 offset {offset} for partition {consumed_partition}."
+            );
+            let told = format!(
+                "The offset commit is in the coordinator's log, at offset {log_offset} of {partition}.",
+                log_offset = stored.appended_at
+            );
+            context.find(&INFO, ghost, stored.appended_at, || vec![line, told]);
+        }
+    }
+}
+
+/// Returns whether a coordinator has missed an offset commit that is in its log. A commit is missed if neither it nor a
+/// later commit was loaded.
+fn is_forgotten(known: Option<Offset>, stored_at: Offset, start: Offset, end: Offset) -> bool {
+    let is_in_log = start <= stored_at && stored_at < end;
+    is_in_log && known.is_none_or(|known| known < stored_at)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_commit_in_the_log_must_be_loaded() {
+        for (known, stored_at, forgotten) in [
+            (None, 7, true),
+            (Some(3), 7, true),
+            (Some(7), 7, false),
+            (Some(8), 7, false),
+            // In these two test cases the offset commit was lost or deleted, so it is not in the log of
+            // `__consumer_offsets`. A new group coordinator is not required to load such a commit.
+            (None, 10, false),
+            (None, 1, false),
+        ] {
+            let is = is_forgotten(known.map(Offset), Offset(stored_at), Offset(2), Offset(10));
+            assert_eq!(is, forgotten, "{known:?} {stored_at}");
+        }
+    }
+}

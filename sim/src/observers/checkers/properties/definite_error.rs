@@ -1,0 +1,129 @@
+//! `definite-error`: a record whose send failed with a definite error never becomes visible.
+//!
+//! A definite error is one that guarantees that the record was not written. `kafka::producer::outcome` lists these
+//! errors. A `send()` call has definitely failed only if none of its attempts had an unknown outcome. A record is
+//! visible if a consumer received it, or if it is below the current leader's high watermark at the end of the run.
+//!
+//! A broker of any Kafka release returns a definite error only before it appends the record. So no simulated release,
+//! and no mix of behaviours from different releases, violates this property. The unit tests therefore test the checker
+//! on logs that they build by hand.
+//!
+//! The checker recognizes a `send()` call by the value of its first record, which the scenario specifies. Records that
+//! a workload generates have no specified value, so they are not checked. Neither are records that the application sent
+//! again.
+
+use super::ledger::{Ledger, Outcome};
+use super::{Context, PropertyInfo, PropertyKind, audit::Audit};
+use crate::base::record_name::RecordName;
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use kafka::command::{Delivery, SendId};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::log::partition_log::BatchInfo;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::definite_error as usize,
+    name: "definite-error",
+    claim: "if send() fails with an error that guarantees that the record was not written, the record \
+         never becomes visible",
+    broken: "a record becomes visible although send() failed with an error that guarantees that it was not written",
+    also_called: "NegAck; Jepsen's `G1a` (aborted read) anomaly",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "a record may become visible if the producer does not know the outcome of one of its produce \
+         requests for that record",
+};
+
+/// The `send()` calls that failed with an error that guarantees that nothing was written. They are indexed by partition
+/// and by record value (`RecordName`).
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct DefiniteError {
+    refused: Arc<BTreeMap<TopicPartition, BTreeMap<RecordName, SendId>>>,
+}
+
+impl DefiniteError {
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        match delivery {
+            Delivery::Failed { send, partition, may_have_been_appended: false, .. } => {
+                let entry = context.ledger.get(*send).filter(|entry| entry.is_named());
+                let Some(name) = entry.map(|entry| entry.record.clone()) else { return };
+                Arc::make_mut(&mut self.refused).entry(*partition).or_default().insert(name, *send);
+            }
+            Delivery::Polled { partition, from, batches, .. } => {
+                let Some(refused) = self.refused.get(partition) else { return };
+                let Some(ghost) = history.get(*partition) else { return };
+                for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
+                    if let Some(name) = is_refused(batch, *partition, refused, context.ledger) {
+                        let reader = context.nodes.name(node).to_owned();
+                        let evidence = format!("consumer {reader} has read the record");
+                        report(&name.text(), batch.header.base_offset, &evidence, ghost, context);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the value of a record in `batch` that must not be visible, if there is one. A record must not be visible if
+/// its `send()` failed with an error that guarantees that nothing was written. Records that the application sent again
+/// are exempt.
+pub(in crate::observers::checkers) fn is_refused(
+    batch: &RecordBatch,
+    partition: TopicPartition,
+    refused: &BTreeMap<RecordName, SendId>,
+    ledger: &Ledger,
+) -> Option<RecordName> {
+    // Look at every record of the batch, not only the first. Several `send()` calls may share a batch, so a record of a
+    // failed call can be anywhere in it.
+    let mut records = batch.records().map_while(Result::ok);
+    let (name, send) =
+        records.find_map(|record| refused.get_key_value(&RecordName::of(record.value.as_deref())))?;
+    let acked =
+        ledger.send_of(partition, &BatchInfo::of(&batch.header)).is_some_and(|other| other.id != *send);
+    (!acked && ledger.is_unique(partition.topic, name)).then(|| name.clone())
+}
+
+/// Checks at the end of the run that no leader has committed a record whose `send()` definitely failed. A definite
+/// failure guarantees that nothing was written.
+pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
+    for (record, send) in audit.records.each().zip(context.ledger.sends()) {
+        let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
+        let Some(ghost) = history.get(record.partition) else { continue };
+        let visible = ghost.current_leader().is_some_and(|index| {
+            let leader = &ghost.replicas[index];
+            batch.last_offset < leader.high_watermark && leader.batches.iter().any(|held| *held == batch)
+        });
+        if visible && !context.ledger.is_sent_alike(send.id) {
+            report(
+                &record.name,
+                batch.base_offset,
+                "the partition's leader has committed the record",
+                ghost,
+                context,
+            );
+        }
+    }
+}
+
+fn report(name: &str, offset: Offset, evidence: &str, ghost: &CommittedLog, context: &mut Context<'_>) {
+    let partition = ghost.partition;
+    context.find(&INFO, ghost, offset, || {
+        vec![
+            format!("send() of {name} failed with an error that guarantees that the record was not written."),
+            format!(
+                "The record was written nevertheless, at offset {offset} of {partition}, and {evidence}."
+            ),
+        ]
+    });
+}

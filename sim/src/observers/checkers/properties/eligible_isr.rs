@@ -1,0 +1,62 @@
+//! `eligible-isr`: no broker joins the ISR while the controller knows that it is down or shutting down.
+//!
+//! A leader expands the ISR based on a follower's fetches. The leader may not know that the follower's session has
+//! expired or that the follower is shutting down. Up to Kafka 3.2 such a follower rejoins the ISR, and may be elected
+//! just as it stops. Since 3.3 the controller rejects the ISR change (KIP-841).
+//!
+//! The checker uses what the controller knows when the partition state is written. It does not check whether a follower
+//! has restarted since its fetch. The broker epochs of KIP-903 are checked only in KRaft mode.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{CommittedLog, StateChange};
+use kafka::era::Release;
+use kafka::ids::BrokerId;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::eligible_isr as usize,
+    name: "eligible-isr",
+    claim: "no broker enters the ISR if the controller knows that it is down or shutting down",
+    broken: "a broker that is down or shutting down joins the ISR",
+    also_called: "EligibleIsr",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 3, 0),
+    source: "KIP-841",
+    excused: "this property is not checked before Kafka 3.3, or while there is no controller",
+};
+
+pub(in crate::observers::checkers) fn on_state(
+    change: &StateChange,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if change.entered.is_empty() || !context.in_force(&INFO) {
+        return;
+    }
+    // Find the broker that is the controller in the latest controller epoch. Skip the check if that broker is not
+    // running or does not yet know that it was elected.
+    let newest = Some(change.newest_controller);
+    let mut brokers = context.nodes.brokers().map(|(_, broker)| broker);
+    let Some(controller) = brokers.find(|broker| broker.controller_epoch() == newest) else { return };
+    let Some(member) = ineligible(&change.entered, |member| controller.controller_knows(member)) else {
+        return;
+    };
+    let broker = match context.nodes.broker_node(member) {
+        Some(node) => context.nodes.name(node).to_owned(),
+        None => format!("broker {member}"),
+    };
+    context.find(&INFO, ghost, ghost.committed_end(), || {
+        vec![format!(
+            "{partition}: {broker} joins the ISR although the controller knows that it is down or shutting down.",
+            partition = change.partition
+        )]
+    });
+}
+
+/// Returns the first broker in `entered` that is down or shutting down. `entered` lists the brokers that have just
+/// joined the ISR.
+pub(in crate::observers::checkers) fn ineligible(
+    entered: &[BrokerId],
+    is_live: impl Fn(BrokerId) -> bool,
+) -> Option<BrokerId> {
+    entered.iter().copied().find(|member| !is_live(*member))
+}

@@ -1,0 +1,120 @@
+//! `end-offset-monotone`: the end offset that ListOffsets returns to one client never decreases.
+//!
+//! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use kafka::broker::view::Role;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::end_offset_monotone as usize,
+    name: "end-offset-monotone",
+    claim: "the end offset that ListOffsets returns to a client never decreases, and never exceeds the end \
+         of the committed records",
+    broken: "the end offset that a client receives decreases",
+    also_called: "AppliedHwMonotone",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-207",
+    excused: "the end offset may decrease after a data loss that the settings allow, such as an unclean \
+         leader election. The last stable offset may also decrease if the old leader has deleted the first \
+         records of an open transaction and the new leader still has them",
+};
+
+/// Returns the highest high watermark that the partition has ever had. No end offset sent to a client may exceed it.
+fn committed_end(ghost: &CommittedLog) -> Offset {
+    let committed = ghost.committed.last().map(|one| one.batch.last_offset + 1);
+    let lost = ghost.lost.iter().map(|(one, _)| one.batch.last_offset + 1);
+    let seen = ghost.replicas.iter().map(|seen| seen.high_watermark.max(seen.start));
+    committed.into_iter().chain(lost).chain(seen).max().unwrap_or(Offset::ZERO)
+}
+
+/// The last end offset that each client received for each partition, and the broker that returned it.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct EndOffsetMonotone {
+    told: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
+}
+
+impl EndOffsetMonotone {
+    /// Returns the last end offset that a client received for a partition.
+    pub(in crate::observers::checkers) fn last(
+        &self,
+        node: NodeId,
+        partition: TopicPartition,
+    ) -> Option<Offset> {
+        self.told.get(&(node, partition)).map(|(offset, _)| *offset)
+    }
+
+    /// Forgets a deleted partition, because the offsets of a new topic with the same name start at 0.
+    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.told).retain(|(_, of), _| *of != partition);
+    }
+
+    #[inline]
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let Delivery::EndOffset { partition, offset, broker } = delivery else { return };
+        let before = Arc::make_mut(&mut self.told).insert((node, *partition), (*offset, *broker));
+        check(node, *partition, (*offset, *broker), before, history, context);
+    }
+}
+
+/// Checks an end offset that a client has received from a broker. `before` is an end offset that the client had
+/// received earlier, with the broker that returned it.
+pub(in crate::observers::checkers) fn check(
+    node: NodeId,
+    partition: TopicPartition,
+    (offset, broker): (Offset, BrokerId),
+    before: Option<(Offset, BrokerId)>,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    // A leader that an unclean election has replaced may have removed its records while its response was delayed.
+    let is_from_deposed_leader = |ghost: &CommittedLog| {
+        let leads_again = |seen: &Seen| seen.role == Role::Leader && Some(seen.leader_epoch) >= ghost.unclean;
+        let node = context.nodes.broker_node(broker);
+        node.is_some_and(|node| ghost.has_dropped_as_deposed_leader(node, offset + -1))
+            && !ghost.replica_of(broker).is_some_and(leads_again)
+    };
+    let is_too_high = |ghost: &&CommittedLog| offset > committed_end(ghost) && !is_from_deposed_leader(ghost);
+    if let Some(ghost) = history.get(partition).filter(is_too_high) {
+        let client = context.nodes.name(node).to_owned();
+        let end = committed_end(ghost);
+        context.find(&INFO, ghost, offset, || {
+            vec![format!(
+                "{partition}: {client} received end offset {offset}, but the committed records end at {end}."
+            )]
+        });
+    }
+    let (Some((earlier_offset, teller)), Some(ghost)) = (before, history.get(partition)) else { return };
+    if offset >= earlier_offset || ghost.unclean.is_some() || ghost.declared_at(offset).is_some() {
+        return;
+    }
+    // The last stable offset is never below the log start offset. If one leader has deleted the first records of an
+    // open transaction and the next leader has not, the next leader returns a lower last stable offset.
+    let has_earlier_offset = |seen: &Seen| seen.broker == broker && seen.high_watermark >= earlier_offset;
+    if earlier_offset <= ghost.deleted && ghost.replicas.iter().any(has_earlier_offset) {
+        return;
+    }
+    let name = |broker| {
+        context.nodes.broker_node(broker).map_or("a broker", |node| context.nodes.name(node)).to_owned()
+    };
+    let (client, first_broker, second_broker) =
+        (context.nodes.name(node).to_owned(), name(teller), name(broker));
+    context.find(&INFO, ghost, offset, || {
+            vec![format!(
+                "{partition}: {client} received end offset {earlier_offset} from {first_broker}, and then the lower \
+                     end offset {offset} from {second_broker}."
+            )]
+        });
+}

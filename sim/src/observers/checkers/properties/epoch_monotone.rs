@@ -1,0 +1,181 @@
+//! `epoch-monotone`: leader epochs never decrease along a log, and the leader epoch cache has each epoch's start
+//! offset.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::{ReplicaView, Role};
+use kafka::era::Release;
+use kafka::ids::{LeaderEpoch, Offset};
+use kafka::log::leader_epochs::EpochEntry;
+use kafka::log::partition_log::BatchInfo;
+use kafka::rules::epoch_cache::enters_on_election;
+use kafka::rules::truncation::batches_carry_epochs;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::epoch_monotone as usize,
+    name: "epoch-monotone",
+    claim: "leader epochs never decrease along a log, and the leader epoch cache matches the log",
+    broken: "leader epochs decrease along a log, or the leader epoch cache does not match the log",
+    also_called: "EpochMonotone",
+    kind: PropertyKind::Mechanism,
+    since: Release::new_0(11, 0, 0),
+    source: "KIP-101",
+    excused: "this property ignores leader epoch cache entries for records that were deleted. It also allows \
+         an entry for a leader epoch in which no record was written. That epoch may start at the log end offset, or at the same \
+         offset as the next epoch",
+};
+
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    ghost: &mut CommittedLog,
+    ever_deleted: Offset,
+    context: &mut Context<'_>,
+) {
+    if let Some((offset, epoch_violation)) = missing_leader_epoch(change, view, context) {
+        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+    }
+    if let Some((offset, epoch_violation)) = entry_left_by_truncation(change, view) {
+        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+    }
+    // Choose the batches whose leader epochs must be checked: normally the newly appended batches and the one before
+    // them. If the log was truncated or the leader epoch cache changed, check all batches.
+    let from = match change.cut || change.epochs_changed {
+        true => 0,
+        false if change.kept == ghost.replicas[change.index].batches.len() => return,
+        // Find the first batch to check by counting from the end of the broker's log. An index counted from the start
+        // would be wrong: the checkers keep their own copy of the log, and that copy still has the batches that
+        // compaction has removed.
+        false => view
+            .log
+            .batches()
+            .len()
+            .saturating_sub(ghost.replicas[change.index].batches.len() - change.kept + 1),
+    };
+    if let Some((offset, epoch_violation)) = problem(view, from, ever_deleted) {
+        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+    }
+}
+
+/// Returns a violation if a newly elected leader has not added its epoch to its leader epoch cache. Applies only to the
+/// releases in which leaders add the epoch on election.
+fn missing_leader_epoch(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    context: &Context<'_>,
+) -> Option<(Offset, String)> {
+    let era = &context.nodes.slot(change.node).era;
+    let enters = enters_on_election(era.rules.epoch_cache) && batches_carry_epochs(era);
+    let newest = view.log.latest_epoch().unwrap_or(LeaderEpoch::NONE);
+    let lacks = enters && view.role == Role::Leader && newest < view.leader_epoch;
+    lacks.then(|| {
+        (
+            view.log.end_offset(),
+            format!(
+                "the broker is the leader in epoch {leader_epoch}, but the latest epoch in its leader epoch \
+                 cache is {newest}",
+                leader_epoch = view.leader_epoch
+            ),
+        )
+    })
+}
+
+/// Checks that a follower also truncated its leader epoch cache when it truncated its log. If a cache entry still
+/// starts at or beyond the new log end offset, returns a description of the violation.
+fn entry_left_by_truncation(change: &Change, view: &ReplicaView<'_>) -> Option<(Offset, String)> {
+    let is_cut = change.cut && change.high_watermark_before.is_some();
+    if is_cut && matches!(view.role, Role::Follower(_)) { entry_at_log_end(view) } else { None }
+}
+
+/// Looks for an entry of the leader epoch cache that starts at or beyond the log end offset. If there is one, returns
+/// its start offset and a description for the violation report.
+pub(in crate::observers::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -> Option<(Offset, String)> {
+    let end = view.log.end_offset();
+    let entry = view.log.epochs().last().filter(|entry| entry.start >= end)?;
+    Some((
+        entry.start,
+        format!(
+            "the log was truncated to offset {end}, but the leader epoch cache still has an entry for \
+             epoch {epoch}",
+            epoch = entry.epoch
+        ),
+    ))
+}
+
+/// Checks that the leader epochs in a replica's log never decrease and match the leader epoch cache. Starts at the
+/// batch with index `from`, and returns a description of the first violation.
+///
+/// Batches below offset `deleted` are not compared with the cache. Deleting records also removes their cache entries,
+/// and after a crash the records may reappear without those entries.
+pub(in crate::observers::checkers) fn problem(
+    view: &ReplicaView<'_>,
+    from: usize,
+    deleted: Offset,
+) -> Option<(Offset, String)> {
+    let batches = view.log.batches().get(from..).unwrap_or_default();
+    let there = batches.partition_point(|batch| batch.base_offset < deleted);
+    along_the_log(batches)
+        .or_else(|| cache(view.log.epochs(), &batches[there..]))
+        .or_else(|| entry_beyond_log_end(view.log.epochs(), view.log.end_offset()))
+}
+
+/// Describes an epoch cache entry that starts beyond the log end, if there is one.
+fn entry_beyond_log_end(entries: &[EpochEntry], end: Offset) -> Option<(Offset, String)> {
+    let entry = entries.last().filter(|entry| entry.start > end)?;
+    let what = format!(
+        "the leader epoch cache says that epoch {epoch} starts at offset {start}, but the log ends at \
+         offset {end}",
+        epoch = entry.epoch,
+        start = entry.start
+    );
+    Some((entry.start, what))
+}
+
+fn along_the_log(batches: &[BatchInfo]) -> Option<(Offset, String)> {
+    let pair = batches.windows(2).find(|pair| pair[1].epoch < pair[0].epoch)?;
+    let (one, two) = (pair[0], pair[1]);
+    Some((
+        two.base_offset,
+        format!(
+            "the leader epoch decreases in the log: epoch {epoch} at offset {offset} follows epoch {previous_epoch}",
+            epoch = two.epoch,
+            offset = two.base_offset,
+            previous_epoch = one.epoch
+        ),
+    ))
+}
+
+fn cache(entries: &[EpochEntry], batches: &[BatchInfo]) -> Option<(Offset, String)> {
+    if let Some(pair) =
+        entries.windows(2).find(|pair| pair[1].epoch <= pair[0].epoch || pair[1].start < pair[0].start)
+    {
+        let [one, two] = [&pair[0], &pair[1]];
+        let what = format!(
+            "the leader epoch cache is out of order: epoch {epoch} (start offset {start}) follows epoch \
+             {previous_epoch} (start offset {previous_start})",
+            epoch = two.epoch,
+            start = two.start,
+            previous_epoch = one.epoch,
+            previous_start = one.start
+        );
+        return Some((two.start, what));
+    }
+    batches.iter().find_map(|batch| {
+        let entry = entries.iter().rev().find(|entry| entry.start <= batch.base_offset);
+        (entry.map(|entry| entry.epoch) != Some(batch.epoch)).then(|| {
+            let cached_epoch = entry.map_or("no epoch".to_owned(), |entry| format!("epoch {}", entry.epoch));
+            (
+                batch.base_offset,
+                format!(
+                    "the batch at offset {offset} has leader epoch {batch_epoch}, but the leader epoch cache \
+                     has {cached_epoch} for that offset",
+                    offset = batch.base_offset,
+                    batch_epoch = batch.epoch
+                ),
+            )
+        })
+    })
+}

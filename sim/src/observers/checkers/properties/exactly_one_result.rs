@@ -1,0 +1,117 @@
+//! `exactly-one-result`: a consume-transform-produce application commits exactly one output record for each input
+//! record.
+//!
+//! The property is checked against the leaders' logs at the end of the run. No input record may have two committed
+//! output records. Once the group has committed an offset past an input record, the output record must exist. Its
+//! transaction marker may still be in flight.
+//!
+//! Output records are matched to input records by value. Several input records may produce the same value. The checker
+//! then compares the numbers of input and output records for that value.
+
+use super::whole_transaction::has_lost_anything;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Nodes;
+use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::memory::transactions::{Decided, Input, Written};
+use bytes::Bytes;
+use kafka::era::Release;
+use kafka::ids::{Offset, Topic, TopicPartition};
+use std::collections::BTreeMap;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::exactly_one_result as usize,
+    name: "exactly-one-result",
+    claim: "a consume-transform-produce application commits at most one output record for each input \
+         record. It never commits the offset of an input record without committing the output record",
+    broken: "an input record has two committed output records, or none",
+    also_called: "Exactly-once semantics; Jepsen's `duplicate` and `lost-write` anomalies",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-98",
+    excused: "this property is not checked if __transaction_state or __consumer_offsets lost data. An output \
+         record may be missing if it was lost, deleted or compacted, if its partition has no leader, or if \
+         the input topic was deleted",
+};
+
+/// The copies of one output record that a consume-transform-produce application has written. Records count as copies if
+/// they have the same topic and value.
+#[derive(Default)]
+struct Results {
+    /// The partition and offset of each committed output record.
+    committed: Vec<(TopicPartition, Offset)>,
+    /// The number of output records whose transaction is still open: the log has no commit or abort marker for it yet.
+    open: usize,
+}
+
+pub(in crate::observers::checkers) fn finish(
+    written: &Written,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let (all, nodes) = (&context.ledger.transactions.inputs, context.nodes);
+    if all.is_empty() || has_lost_anything(history) {
+        return;
+    }
+    let mut results = results(written);
+    for ((topic, value), inputs) in all.iter() {
+        let Results { committed, open } =
+            results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
+        let is_done = |input: &&Input| committed_offset(input, history, nodes) > Some(input.offset);
+        let deleted = context.ledger.transactions.deleted_inputs.get(&(*topic, value.clone()));
+        let last = inputs.last().or_else(|| deleted?.last().map(|(_, input)| input));
+        if let (Some((output_partition, output_offset)), Some(Input { partition, offset, .. })) =
+            (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
+        {
+            let line = format!(
+                "the output record {value} for input offset {offset} of {partition} is committed a \
+                 second time, at offset {output_offset} of {output_partition}."
+            );
+            context.find_in(&INFO, *output_partition, *output_offset, || vec![line]);
+        } else if let Some(Input { group, partition, offset }) =
+            inputs.iter().filter(is_done).nth(committed.len() + open)
+            && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(|ghost| {
+                has_all_records(ghost)
+                    && history.lives.get(ghost.partition).is_none_or(|life| life.cleaned.is_empty())
+            })
+        {
+            let line = format!(
+                "group {group} has committed an offset past input offset {offset} of {partition}, \
+                     but the output record {value} for that input is not committed."
+            );
+            context.find_in(&INFO, *partition, *offset, || vec![line]);
+        }
+    }
+}
+
+fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
+    let mut all: BTreeMap<_, Results> = BTreeMap::new();
+    for (partition, batches) in written {
+        for (batch, decided) in batches {
+            for record in batch.records().map_while(Result::ok) {
+                let results = all.entry((partition.topic, record.value.unwrap_or_default())).or_default();
+                match decided {
+                    Decided::Committed(_) => results.committed.push((*partition, record.offset)),
+                    Decided::Open => results.open += 1,
+                    Decided::Aborted(_) => {}
+                }
+            }
+        }
+    }
+    all
+}
+
+/// Returns whether the partition has a leader that has every record that was ever committed.
+fn has_all_records(ghost: &CommittedLog) -> bool {
+    let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
+    has_start && ghost.lost.is_empty() && ghost.declared().is_none()
+}
+
+/// Given an input record of a consume-transform-produce application, returns the offset that the application's group
+/// has committed for that record's partition.
+fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
+    let offsets_partition = led_offsets_partition(history, nodes, &input.group)?;
+    let coordinator =
+        nodes.broker(offsets_partition.replicas[offsets_partition.current_leader()?].node)?.groups();
+    Some(coordinator.group(&input.group)?.offsets.get(&input.partition)?.committed.offset)
+}

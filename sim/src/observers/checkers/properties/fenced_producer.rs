@@ -1,0 +1,42 @@
+//! `fenced-producer`: a producer that has lost its `transactional.id` to another producer cannot write.
+//!
+//! A producer owns the id from the moment its `initTransactions()` returns until a later `initTransactions()` of
+//! another producer returns. Every send of the first producer after that must fail. The coordinator aborts the
+//! transaction that contains its earlier sends.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::Offset;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::fenced_producer as usize,
+    name: "fenced-producer",
+    claim: "once another producer has taken over a transactional.id, no new send() call of the previous owner is acknowledged",
+    broken: "a producer keeps writing after another producer has taken over its transactional.id",
+    also_called: "Fencing of zombie producers",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-98",
+    excused: "this property does not apply to records that were sent before the other producer took over the \
+         transactional.id",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    delivery: &Delivery,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::Acked { send, partition, base_offset, .. } = delivery else { return };
+    let Some(successor) = context.ledger.transactions.successor_at(*send) else { return };
+    let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
+    let (producer, successor) = (context.nodes.name(entry.producer), context.nodes.name(successor));
+    let line = format!(
+        "{producer} sent {record} to {partition} after {successor} took over its transactional.id, and \
+             the record was acknowledged.",
+        record = entry.name()
+    );
+    context.find(&INFO, ghost, base_offset.unwrap_or(Offset::NONE), || vec![line]);
+}

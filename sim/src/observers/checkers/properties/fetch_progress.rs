@@ -1,0 +1,61 @@
+//! `fetch-progress`: a consumer's fetches eventually succeed.
+//!
+//! A fetch response can be too large for the link to carry within `request.timeout.ms`. The consumer then closes the
+//! connection during the response and sends the same fetch again. The link stays saturated and no client makes
+//! progress. The checker detects this as repeated failed fetches of an offset that the leader has.
+
+use super::stable_offset_arrives::last_stable;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::{Process, Status};
+use crate::observers::checkers::memory::history::History;
+use kafka::era::Release;
+use kafka::ids::Offset;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::fetch_progress as usize,
+    name: "fetch-progress",
+    claim: "a consumer's fetches eventually succeed. This is violated if, at the end of the run, a running \
+         consumer's last three fetches of a readable offset all failed because of a disconnect",
+    broken: "a consumer fetches the same offset forever",
+    also_called: "Liveness: fetches make progress",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "this property does not apply to: a consumer that cannot reach the partition's leader; \
+         partitions without a leader, or without anything to read",
+};
+
+/// The number of failed fetches of one offset after which a consumer counts as stuck. One or two can result from a
+/// killed broker or a broken connection.
+const STUCK_AFTER_FETCHES: u32 = 3;
+
+/// Returns whether a consumer at `position` is stuck, given the number of its failed fetches of that offset.
+pub(in crate::observers::checkers) fn is_stuck(
+    position: Offset,
+    high_watermark: Offset,
+    failed_fetches: u32,
+) -> bool {
+    position < high_watermark && failed_fetches >= STUCK_AFTER_FETCHES
+}
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    let nodes = context.nodes;
+    for slot in nodes.slots.iter().filter(|slot| slot.status == Status::Up) {
+        let Process::Consumer(consumer) = &*slot.process else { continue };
+        for partition in history.partitions() {
+            let Some(ghost) = history.get(partition) else { continue };
+            let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
+            let Some((position, failed_fetches)) = consumer.lost_fetches(partition) else { continue };
+            let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
+            if is_stuck(position, stable.unwrap_or(leader.high_watermark), failed_fetches) {
+                let line = format!(
+                    "{consumer} has sent {failed_fetches} fetches for offset {position} of {partition} \
+                         without getting a response; the high watermark is {high_watermark}.",
+                    consumer = slot.name,
+                    high_watermark = leader.high_watermark
+                );
+                context.find(&INFO, ghost, position, || vec![line]);
+            }
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! `group-converges`: a consumer group becomes stable once no member joins or leaves.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::deletion::writes_to_deleted_topic;
+use crate::observers::checkers::memory::groups_seen::{GroupsSeen, current, led_offsets_partition};
+use crate::observers::checkers::memory::history::History;
+use kafka::era::Release;
+use kafka::group::metadata::GroupState;
+use kafka::ids::Offset;
+use kafka::time::{Micros, Time};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::group_converges as usize,
+    name: "group-converges",
+    claim: "at the end of the run every group with members is stable, and has had the same generation for 15 seconds",
+    broken: "a consumer group never stops rebalancing",
+    also_called: "GroupConverges",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply to: a group whose members change in the last 15 seconds of the \
+         run; a group without a coordinator; a consume-transform-produce application whose output topic is \
+         deleted",
+};
+
+/// How long a consumer group must have gone without a rebalance at the end of the run to count as stable.
+const MIN_STABLE_TIME: Micros = Micros(15_000_000);
+
+pub(in crate::observers::checkers) fn finish(
+    groups: &GroupsSeen,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    for (group_id, seen) in groups.all() {
+        let Some(group) = current(context.nodes, group_id).filter(|group| !group.members.is_empty()) else {
+            continue;
+        };
+        if has_converged(group.state, seen.since, context.at)
+            || writes_to_deleted_topic(group_id, history, context)
+        {
+            continue;
+        }
+        let Some(ghost) = led_offsets_partition(history, context.nodes, group_id) else { continue };
+        let (generation, group_state) = (group.generation, group.state);
+        let line = format!(
+            "group {group_id} was not stable in the last {seconds} s of the run: it is {group_state:?} in \
+             generation {generation}.",
+            seconds = MIN_STABLE_TIME.millis() / 1000
+        );
+        context.find(&INFO, ghost, Offset(i64::from(generation)), || vec![line]);
+    }
+}
+
+fn has_converged(state: GroupState, since: Time, now: Time) -> bool {
+    state == GroupState::Stable && now >= since + MIN_STABLE_TIME
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_that_rebalances_or_has_just_done_so_has_not_converged() {
+        let now = Time(60_000_000);
+        for (state, since, converged) in [
+            (GroupState::Stable, 45_000_000, true),
+            (GroupState::Stable, 45_000_001, false),
+            (GroupState::PreparingRebalance, 1, false),
+            (GroupState::CompletingRebalance, 1, false),
+        ] {
+            assert_eq!(has_converged(state, Time(since), now), converged, "{state:?} since {since}");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! `high-watermark-arrives`: once the cluster is stable, every record that the whole ISR has is committed.
+//!
+//! From Kafka 2.7 to 3.0, a leader did not advance its high watermark after its ISR shrank (KAFKA-13091). Producers
+//! then timed out on records that every remaining ISR member had.
+
+use super::excuse::is_below_minimum;
+use super::{Context, PropertyInfo, PropertyKind, min_isr_high_watermark};
+use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use kafka::era::Release;
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::Offset;
+use kafka::time::Micros;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::high_watermark_arrives as usize,
+    name: "high-watermark-arrives",
+    claim: "at the end of the run the high watermark covers every record that all ISR members have. This holds on \
+         the leader and on every follower in the ISR",
+    broken: "the high watermark stays behind, although every ISR member has the records",
+    also_called: "HwEventuallyAdvances",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "in Kafka 3.7 and later, the property is not checked for partitions whose ISR is smaller than \
+         min.insync.replicas",
+};
+
+/// The time allowed for followers to learn the high watermark. A follower learns it from its next fetch response, which
+/// the leader sends after at most `replica.fetch.wait.max.ms`.
+const PROPAGATION_TIME: Micros = Micros(2_000_000);
+
+/// The interval at which groups append commits to `__consumer_offsets` (`auto.commit.interval.ms`).
+const BETWEEN_COMMITS: Micros = Micros(5_000_000);
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    for partition in history.partitions() {
+        let Some(ghost) = history.get(partition) else { continue };
+        // Skip a partition that is still being written to, for example by offset commits. Its followers may not have
+        // learned the latest high watermark yet.
+        let next = if partition.topic.name() == OFFSETS_TOPIC { BETWEEN_COMMITS } else { Micros::ZERO };
+        if ghost.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
+            continue;
+        }
+        if let Some((leader, follower)) = lagging_follower(ghost) {
+            let line = format!(
+                "{partition}: {follower} is in the ISR, but its high watermark stays at \
+                 {follower_high_watermark}, while its leader's is {leader_high_watermark}.",
+                follower = context.nodes.name(follower.node),
+                follower_high_watermark = follower.high_watermark,
+                leader_high_watermark = leader.high_watermark
+            );
+            context.find(&INFO, ghost, follower.high_watermark, || vec![line]);
+        }
+        let Some((leader, end)) = stalled_leader(ghost) else { continue };
+        // Since Kafka 3.7 the high watermark must not advance while the ISR is smaller than `min.insync.replicas`. If
+        // this run checks that requirement (`min-isr-high-watermark`), do not report a high watermark that has stopped
+        // for that reason.
+        let is_too_small = is_below_minimum(ghost, context.nodes);
+        if is_too_small && context.in_force(&min_isr_high_watermark::INFO) {
+            continue;
+        }
+        let line = format!(
+            "{partition}: every member of the ISR has reached offset {end}, but {leader}'s high watermark \
+             stays at {high_watermark}.",
+            leader = context.nodes.name(leader.node),
+            high_watermark = leader.high_watermark
+        );
+        context.find(&INFO, ghost, leader.high_watermark, || vec![line]);
+    }
+}
+
+/// Looks for a follower in the ISR that has all committed records, but has a lower high watermark than the current
+/// leader. If there is one, returns the leader and that follower.
+fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
+    ghost.follower_behind(|seen, leader| {
+        seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
+    })
+}
+
+/// Returns the current leader and the lowest log end offset in the ISR, if the leader's high watermark is below that
+/// offset.
+fn stalled_leader(ghost: &CommittedLog) -> Option<(&Seen, Offset)> {
+    let leader = &ghost.replicas[ghost.current_leader()?];
+    let members = ghost.replicas.iter().filter(|seen| ghost.in_controller_isr(seen));
+    let end = members.map(|seen| if seen.alive { seen.end } else { Offset::NONE }).min()?;
+    (leader.high_watermark < end).then_some((leader, end))
+}

@@ -1,0 +1,43 @@
+//! `high-watermark-monotone`: a leader's high watermark never decreases within one leader epoch.
+//!
+//! A *new* leader may start with a lower high watermark than the previous leader had, because followers learn it one
+//! fetch late. `leader-completeness` checks that the new leader still has the records, and `end-offset-monotone` checks
+//! what clients see.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::high_watermark_monotone as usize,
+    name: "high-watermark-monotone",
+    claim: "a leader's high watermark never decreases within one leader epoch",
+    broken: "a leader's high watermark decreases",
+    also_called: "TrueHwMonotone",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "there are no exceptions: this property must always hold within one leader epoch",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let seen = &ghost.replicas[change.index];
+    let Some(before) = change.high_watermark_before else { return };
+    if seen.role == Role::Leader && !change.role_changed && seen.high_watermark < before {
+        let (now, epoch, broker) =
+            (seen.high_watermark, seen.leader_epoch, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, ghost, now, || {
+            vec![format!(
+                "{partition}: the high watermark of the leader {broker} decreased from {before} to {now} \
+                 within leader epoch {epoch}.",
+                partition = ghost.partition
+            )]
+        });
+    }
+}

@@ -1,0 +1,60 @@
+//! `isr-entry`: a leader adds a follower to the ISR only if the follower has caught up. The follower must have reached
+//! both the leader's high watermark and the start offset of the leader's epoch.
+//!
+//! A new leader's high watermark may be below records that the previous leader committed. All of those records are
+//! below the start of the new epoch (KAFKA-7128).
+//!
+//! The checker uses what the leader knew when it proposed the ISR change. The leader cannot know what the follower has
+//! lost since its last fetch.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::ReplicaView;
+use kafka::era::Release;
+use kafka::ids::{BrokerId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::isr_entry as usize,
+    name: "isr-entry",
+    claim: "a leader adds a follower to the ISR only if the follower has reached the leader's high \
+         watermark and the start of the leader's epoch",
+    broken: "a follower joins the ISR although it lacks records that may be committed",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(2, 0, 1),
+    source: "KAFKA-7128",
+    excused: "the property does not apply to ISR members that the controller sets when it elects the leader",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    for member in &change.admitted {
+        let Some((log_end, required_offset)) = lacks(view, *member) else { continue };
+        let leader = context.nodes.name(change.node).to_owned();
+        let node = context.nodes.broker_node(*member);
+        let follower = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
+        context.find(&INFO, ghost, log_end, || {
+            vec![format!(
+                "{partition}: {leader} adds {follower} to the ISR, although that follower's log ends at \
+                 offset {log_end}. To join, it must reach offset {required_offset}.",
+                partition = ghost.partition
+            )]
+        });
+    }
+}
+
+/// Returns a follower's log end offset and the offset that it needs to join the ISR. Returns `None` if the follower has
+/// reached that offset.
+pub(in crate::observers::checkers) fn lacks(
+    view: &ReplicaView<'_>,
+    member: BrokerId,
+) -> Option<(Offset, Offset)> {
+    let remote = view.followers.iter().find(|remote| remote.broker == member)?;
+    let needs = view.epoch_start?.max(view.high_watermark);
+    (remote.log_end < needs).then_some((remote.log_end, needs))
+}

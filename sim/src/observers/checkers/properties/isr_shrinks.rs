@@ -1,0 +1,118 @@
+//! `isr-shrinks`: a follower that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.
+//!
+//! The leader checks for lagging followers every `replica.lag.time.max.ms / 2`. Suppose that a follower has not reached
+//! the log end offset that the leader had at time T. Then the follower was last caught up before T. So the leader's
+//! first lag check after T + `replica.lag.time.max.ms` must propose an ISR without the follower. Whenever the follower
+//! reaches the recorded offset, the checker records a new T and a new log end offset. The checker allows the leader one
+//! extra lag check.
+//!
+//! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
+//! leader whose clock was changed is not checked.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::{ReplicaView, Role};
+use kafka::era::Release;
+use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
+use kafka::time::{Micros, Time};
+use std::collections::BTreeSet;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::isr_shrinks as usize,
+    name: "isr-shrinks",
+    claim: "a leader requests the removal of an ISR member that has lagged for longer than replica.lag.time.max.ms",
+    broken: "a lagging replica stays in the ISR",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(2, 7, 0),
+    source: "KIP-497; before Kafka 2.7 the leader blocks on ZooKeeper while it shrinks the ISR",
+    excused: "the property is not checked while another change of the ISR is pending, or for a leader whose \
+         wall clock was changed",
+};
+
+/// The offset that a follower must reach in time to stay in the ISR. It is the log end offset that the leader had at
+/// the time `since`. If the follower takes too long to reach it, the leader must remove the follower from the ISR.
+#[derive(Clone, Debug)]
+pub struct Behind {
+    leader: NodeId,
+    member: BrokerId,
+    /// The incarnation number of the leader's broker process. The number changes when the broker restarts.
+    life: u32,
+    epoch: LeaderEpoch,
+    /// The leader's log end offset at the time `since`. The follower must reach this offset to stay in the ISR.
+    end: Offset,
+    since: Time,
+    /// Whether the follower had already reached `end` at the time `since`. A delayed Fetch request can later lower the
+    /// log end offset that the leader stores for the follower.
+    reached: bool,
+}
+
+/// The nodes whose wall clock was changed.
+pub type Moved = BTreeSet<NodeId>;
+
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    moved: &Moved,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if view.role != Role::Leader || !context.in_force(&INFO) || moved.contains(&change.node) {
+        return;
+    }
+    let leader = change.node;
+    let Some(broker) = context.nodes.broker(leader) else { return };
+    let Some((looked, most)) = broker.lag_check(ghost.partition) else {
+        return ghost.behind.retain(|behind| behind.leader != leader);
+    };
+    let (life, epoch, end) = (context.nodes.slot(leader).life, view.leader_epoch, view.log.end_offset());
+    ghost.behind.retain(|behind| {
+        behind.leader != leader
+            || (behind.life, behind.epoch) == (life, epoch) && view.isr.contains(&behind.member)
+    });
+    for remote in view.followers.iter().filter(|remote| view.isr.contains(&remote.broker)) {
+        let reached = remote.log_end >= end;
+        let now = Behind { leader, member: remote.broker, life, epoch, end, since: context.at, reached };
+        let known =
+            ghost.behind.iter().position(|behind| (behind.leader, behind.member) == (leader, remote.broker));
+        match known {
+            None => ghost.behind.push(now),
+            Some(index) if ghost.behind[index].reached || remote.log_end >= ghost.behind[index].end => {
+                ghost.behind[index] = now;
+            }
+            Some(index) if looked > ghost.behind[index].since + allowed(most) => {
+                let since = std::mem::replace(&mut ghost.behind[index], now).since;
+                report(remote.broker, leader, (since, looked), ghost, context);
+            }
+            Some(_) => {}
+        }
+    }
+}
+
+/// Returns the time within which a leader must detect a lagging follower: `replica.lag.time.max.ms`, plus one interval
+/// between the leader's lag checks, plus a margin for rounding to milliseconds.
+pub(in crate::observers::checkers) fn allowed(most: Micros) -> Micros {
+    Micros(most.0 + most.0 / 2 + 2_000)
+}
+
+fn report(
+    member: BrokerId,
+    leader: NodeId,
+    (since, looked): (Time, Time),
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let leader = context.nodes.name(leader).to_owned();
+    let node = context.nodes.broker_node(member);
+    let follower = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
+    context.find(&INFO, ghost, ghost.committed_end(), || {
+        vec![format!(
+            "{partition}: follower {follower} still lacks records that leader {leader} had at \
+             {lagging_since} ms. The leader checked for lagging followers at {check_time} ms, but kept the \
+             follower in the ISR.",
+            partition = ghost.partition,
+            lagging_since = since.millis(),
+            check_time = looked.millis()
+        )]
+    });
+}

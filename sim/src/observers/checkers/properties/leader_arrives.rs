@@ -1,0 +1,39 @@
+//! `leader-arrives`: once the cluster is stable, every partition has an elected leader that acts as leader.
+
+use super::excuse::excuse;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::History;
+use kafka::era::Release;
+use kafka::ids::{BrokerId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::leader_arrives as usize,
+    name: "leader-arrives",
+    claim: "at the end of the run every partition has an elected leader that acts as leader in the current leader epoch",
+    broken: "a partition never gets an active leader",
+    also_called: "LeaderEventuallyElected",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply to partitions whose whole ISR is down, or whose topic is being deleted",
+};
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    for partition in history.partitions() {
+        let Some(ghost) = history.get(partition) else { continue };
+        let Some(state) = &ghost.state else { continue };
+        if ghost.current_leader().is_some() || excuse(ghost, context.nodes).is_some() {
+            continue;
+        }
+        let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
+        let store = if context.nodes.has_zookeeper() { "ZooKeeper" } else { "the metadata log" };
+        let line = format!(
+            "{partition}: the partition state in {store} is leader {leader}, leader epoch {epoch}, ISR [{isr}], \
+             but no broker acts as leader in that epoch.",
+            leader = state.leader,
+            epoch = state.leader_epoch,
+            isr = isr.join(",")
+        );
+        context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
+    }
+}

@@ -1,0 +1,71 @@
+//! `leader-completeness`: the current leader's log holds every committed record at its offset.
+//!
+//! The *current* leader is the one whose epoch is stored in ZooKeeper or the metadata log. A deposed leader that does
+//! not yet know of its successor may lack records that the successor committed. The checker removes each missing record
+//! from its own list of committed records, so that each loss is reported only once.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, Committed, CommittedLog};
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::leader_completeness as usize,
+    name: "leader-completeness",
+    claim: "the current leader's log has every committed record at its offset",
+    broken: "the leader lacks a committed record",
+    also_called: "LeaderCompleteness",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to data losses that the settings allow, such as an unclean leader \
+         election",
+};
+
+/// Checks the current leader's log after the partition's state has changed. Returns the committed batches that the
+/// leader lacks.
+pub(in crate::observers::checkers) fn on_state(
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) -> Vec<Committed> {
+    check(ghost, context)
+}
+
+/// Checks the current leader's log after a replica has changed. Returns the committed batches that the leader lacks.
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) -> Vec<Committed> {
+    let grown = change.committed_from < ghost.committed.len();
+    if grown || change.cut || change.role_changed { check(ghost, context) } else { Vec::new() }
+}
+
+fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
+    let Some(leader) = ghost.current_leader() else { return Vec::new() };
+    let Some(missing) = ghost.first_missing(leader) else { return Vec::new() };
+    let gone = ghost.follow(leader, missing, None, context.at);
+    let seen = &ghost.replicas[leader];
+    let leader_name = context.nodes.name(seen.node).to_owned();
+    for lost in &gone {
+        let committed_record = context.ledger.promise(ghost, lost, context.nodes);
+        let reason =
+            match ghost.drops.iter().rev().find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
+                Some(drop) => {
+                    format!(
+                        "the leader dropped the record at {time} ms due to {cause}",
+                        time = drop.at.millis(),
+                        cause = drop.why
+                    )
+                }
+                None => "the leader never had the record's batch".to_owned(),
+            };
+        let line = format!(
+            "{committed_record}: {leader_name} is the leader in epoch {epoch}, but lacks the record; \
+             {reason}.",
+            epoch = seen.leader_epoch
+        );
+        context.find(&INFO, ghost, lost.batch.base_offset, || vec![line]);
+    }
+    gone
+}

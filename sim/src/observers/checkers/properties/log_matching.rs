@@ -1,0 +1,109 @@
+//! `log-matching`: any two replicas hold the same records at every offset below both their high watermarks.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog, first_disagreement};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::log_matching as usize,
+    name: "log-matching",
+    claim: "two replicas have the same records at every offset below both their high watermarks",
+    broken: "two replicas have different committed records at the same offset",
+    also_called: "LogMatching",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to replicas that have not rejoined the ISR after a data loss that \
+         the settings allow (unclean leader election, power loss)",
+};
+
+/// Compares the replicas' logs again after the partition's leader or ISR changes.
+///
+/// This is needed only after an allowed data loss, such as an unclean election. From then on only ISR members are
+/// compared, so a new member may not have been compared yet.
+pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    if ghost.has_declared_loss() {
+        (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
+    }
+}
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let risen = change.high_watermark_before != Some(ghost.replicas[change.index].high_watermark);
+    if !risen && !change.cut && !change.role_changed {
+        return;
+    }
+    check(change.index, ghost, context);
+}
+
+/// Compares a replica's log with the logs of all other replicas, below both high watermarks.
+fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    for other in 0..ghost.replicas.len() {
+        if other == index || !comparable(ghost, index) || !comparable(ghost, other) {
+            continue;
+        }
+        let (one, two) = (index.min(other), index.max(other));
+        let (left, right) = (&ghost.replicas[one], &ghost.replicas[two]);
+        let pair = (left.node, right.node);
+        let limit = left.high_watermark.min(right.high_watermark).min(left.end).min(right.end);
+        // Skip offsets that DeleteRecords or retention has deleted. A follower may still have different records there,
+        // but they are never read.
+        let from = ghost.matched.upto(pair).max(ghost.deleted);
+        if limit <= from {
+            continue;
+        }
+        let differs = first_disagreement(&left.batches, &right.batches, from, limit);
+        ghost.matched.set(pair, limit);
+        if let Some(offset) = differs {
+            let report = || report(ghost, pair, offset, context.nodes, context.ledger);
+            let lines = report();
+            context.find(&INFO, ghost, offset, || lines);
+        }
+    }
+}
+
+/// Returns whether a replica's log must match the logs of the other replicas. After an unclean election or another
+/// allowed data loss, only the logs of ISR members must match. A replica outside the ISR may not have truncated the
+/// lost records yet.
+pub(in crate::observers::checkers) fn comparable(ghost: &CommittedLog, index: usize) -> bool {
+    let seen = &ghost.replicas[index];
+    seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))
+}
+
+fn report(
+    ghost: &CommittedLog,
+    pair: (NodeId, NodeId),
+    offset: Offset,
+    nodes: &crate::base::nodes::Nodes,
+    ledger: &super::ledger::Ledger,
+) -> Vec<String> {
+    let batch_of = |node| {
+        ghost
+            .replica(node)
+            .and_then(|seen| crate::observers::checkers::memory::history::find(&seen.batches, offset))
+    };
+    let name_of = |node| batch_of(node).map(|batch| ledger.name(ghost.partition, batch));
+    // A producer's retry has the same records, so only the leader epoch distinguishes the two batches.
+    let has_same_records = name_of(pair.0) == name_of(pair.1);
+    let side = |node: NodeId| match batch_of(node).zip(name_of(node)) {
+        Some((batch, record)) if has_same_records => {
+            format!("{} has {record} in leader epoch {}", nodes.name(node), batch.epoch.0)
+        }
+        Some((_, record)) => format!("{} has {record}", nodes.name(node)),
+        None => {
+            format!("{broker} has a different record batch at that offset", broker = nodes.name(node))
+        }
+    };
+    vec![format!(
+        "{partition}: two replicas differ at offset {offset}, which is below both high watermarks: \
+         {first_replica_has}, but {second_replica_has}.",
+        partition = ghost.partition,
+        first_replica_has = side(pair.0),
+        second_replica_has = side(pair.1)
+    )]
+}

@@ -1,0 +1,49 @@
+//! `log-start-arrives`: once the cluster is stable, every ISR follower has deleted the records that its leader has
+//! deleted.
+//!
+//! A follower receives its leader's log start offset in every fetch response (KIP-107).
+
+use super::excuse::excuse;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::log_start_arrives as usize,
+    name: "log-start-arrives",
+    claim: "at the end of the run every member of the ISR has deleted the records that its leader has deleted",
+    broken: "a follower keeps records that its leader has deleted",
+    also_called: "",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply to records that retention has deleted",
+};
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    for partition in history.partitions() {
+        let Some(ghost) = history.get(partition) else { continue };
+        let Some((leader, follower)) = lagging_follower(ghost) else { continue };
+        // Do not report a follower whose log start offset is behind the leader's only because of retention. Each
+        // replica applies retention by itself, and the leader may have done so just before the end of the run.
+        let by_retention =
+            history.lives.get(partition).is_some_and(|life| life.retained_from >= leader.start);
+        if by_retention || excuse(ghost, context.nodes).is_some() {
+            continue;
+        }
+        let line = format!(
+            "{partition}: {follower} is in the ISR, but its log start offset stays at {follower_log_start}, \
+             while its leader's is {leader_log_start}.",
+            follower = context.nodes.name(follower.node),
+            follower_log_start = follower.start,
+            leader_log_start = leader.start
+        );
+        context.find(&INFO, ghost, follower.start, || vec![line]);
+    }
+}
+
+/// Looks for a follower in the ISR whose log start offset is lower than the current leader's. If there is one, returns
+/// the leader and that follower.
+fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
+    ghost.follower_behind(|seen, leader| seen.start < leader.start)
+}

@@ -1,0 +1,44 @@
+//! `min-isr-high-watermark`: the high watermark does not advance while the ISR is smaller than `min.insync.replicas`.
+//!
+//! Up to 3.6 it did advance, so a record whose send had an unknown outcome could be read and then lost (KAFKA-15583).
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::min_isr_high_watermark as usize,
+    name: "min-isr-high-watermark",
+    claim: "the high watermark does not advance while the ISR is smaller than min.insync.replicas",
+    broken: "the high watermark advances while the ISR is smaller than min.insync.replicas",
+    also_called: "HwMinIsr",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 7, 0),
+    source: "KIP-966, KAFKA-15583",
+    excused: "the property is not checked before Kafka 3.7",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let seen = &ghost.replicas[change.index];
+    let Some(before) = change.high_watermark_before else { return };
+    if seen.role != Role::Leader || change.role_changed || seen.high_watermark <= before {
+        return;
+    }
+    let (size, minimum, now) = (seen.isr.len(), ghost.min_insync_replicas, seen.high_watermark);
+    if size < minimum {
+        let leader = context.nodes.name(change.node).to_owned();
+        context.find(&INFO, ghost, before, || {
+            vec![format!(
+                "{partition}: {leader} moved its high watermark from {before} to {now} with an ISR of size \
+                 {size}; min.insync.replicas is {minimum}.",
+                partition = ghost.partition
+            )]
+        });
+    }
+}

@@ -1,0 +1,121 @@
+//! `offset-unique`: every consumer that reads an offset receives the same record.
+
+use super::ledger::Outcome;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{CommittedLog, History, Read, find};
+use kafka::command::{Delivery, SendId};
+use kafka::era::Release;
+use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::offset_unique as usize,
+    name: "offset-unique",
+    claim: "every consumer that reads an offset of a partition receives the same record",
+    broken: "two reads of the same offset return different records",
+    also_called: "the property is also called OffsetUnique; Jepsen calls a violation `inconsistent-offsets`",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to: data losses that the settings allow, such as an unclean leader \
+         election; records that an operator has deleted",
+};
+
+/// Checks that each offset holds only one record. Each polled or acknowledged record is compared with the records that
+/// were seen earlier at its offset.
+///
+/// Returns the first offset at which a poll differs from an earlier read. The offset is returned even if the difference
+/// is allowed, for example after an unclean leader election.
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    history: &mut History,
+    context: &mut Context<'_>,
+) -> Option<Offset> {
+    if let Delivery::Acked { send, partition, base_offset: Some(offset), broker } = delivery {
+        acked_twice(*send, *partition, (*offset, *broker), history, context);
+    }
+    let Delivery::Polled { partition, from, batches, .. } = delivery else { return None };
+    let mut differs = None;
+    let ghost = history.ghost_mut(*partition);
+    for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
+        let header = &batch.header;
+        let read =
+            Read { base_offset: header.base_offset, last_offset: header.last_offset(), crc: header.crc };
+        let place = ghost.reads.partition_point(|old| old.last_offset < read.base_offset);
+        match ghost.reads.get(place) {
+            Some(old) if *old == read => continue,
+            Some(old) if old.base_offset <= read.last_offset => {
+                let old = *old;
+                let mut after = ghost.reads.split_off(place);
+                after.retain(|old| old.base_offset > read.last_offset);
+                ghost.reads.push(read);
+                ghost.reads.extend(after);
+                differs.get_or_insert(read.base_offset);
+                report(node, old, read, ghost, context);
+            }
+            _ => ghost.reads.insert(place, read),
+        }
+    }
+    differs
+}
+
+/// Reports a violation if two different `send()` calls to one partition were acknowledged with the same offset.
+fn acked_twice(
+    send: SendId,
+    partition: TopicPartition,
+    (offset, broker): (Offset, BrokerId),
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Some(ghost) = history.get(partition) else { return };
+    let Some(seen) = ghost.replica_of(broker) else { return };
+    // Skip the check if the leader has truncated this offset since the record was sent. The acknowledgement to the
+    // producer may have been delayed, so the offset may hold a different batch by now.
+    let since = context.ledger.get(send).map(|entry| entry.at);
+    if since.is_some_and(|since| ghost.cut_as_leader(seen.node, offset, since).is_some()) {
+        return;
+    }
+    let Some(batch) = find(&seen.batches, offset).copied() else { return };
+    let other = context.ledger.send_of(partition, &batch).filter(|other| other.id != send);
+    let Some(other) =
+        other.filter(|other| matches!(other.outcome, Outcome::Acked(_, Some(at)) if at == offset))
+    else {
+        return;
+    };
+    let (first_record, second_record) = (other.name(), context.ledger.get(send).map(|entry| entry.name()));
+    context.find(&INFO, ghost, offset, || {
+        let second_record = second_record.map_or_else(String::new, |name| name.to_string());
+        vec![format!(
+            "{partition}: two different records, {first_record} and {second_record}, were both acknowledged \
+             at offset {offset}."
+        )]
+    });
+}
+
+fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &mut Context<'_>) {
+    // Two reads of one offset may differ if the earlier record was lost. The loss must be one that the settings allow,
+    // such as an unclean election.
+    let offset = read.base_offset;
+    let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
+    let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
+    // Two reads of one offset may also differ if either came from a deposed leader after an unclean election.
+    let was_committed = |read: Read| {
+        let is_it = |batch: &BatchInfo| batch.base_offset == read.base_offset && batch.crc == read.crc;
+        ghost.committed_at(read.base_offset).is_some_and(|one| is_it(&one.batch))
+            || ghost.lost.iter().any(|(one, _)| is_it(&one.batch))
+    };
+    let deposed = ghost.unclean.is_some() && !(was_committed(old) && was_committed(read));
+    // Two reads of one offset may also differ if DeleteRecords or retention has deleted the record of the earlier read.
+    // A crash may leave the log without that record, and a new record may then be written at the same offset.
+    let deleted = old.last_offset < ghost.deleted;
+    if declared || deposed || deleted || ghost.declared_at(offset).is_some() {
+        return;
+    }
+    let (consumer, partition) = (context.nodes.name(node).to_owned(), ghost.partition);
+    context.find(&INFO, ghost, offset, || {
+        vec![format!(
+            "{partition}: {consumer} read a different record at offset {offset} than an earlier read returned."
+        )]
+    });
+}

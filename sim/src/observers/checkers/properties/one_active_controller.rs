@@ -1,0 +1,100 @@
+//! `one-active-controller`: once a controller is elected, no earlier one changes a partition's state.
+//!
+//! A controller that was paused or has lost its session cannot know that it was deposed, so for a while two brokers act
+//! as controller. Only the newer one may have any effect. Brokers reject the older controller's requests by their
+//! controller epoch. Since Kafka 2.1 ZooKeeper rejects its writes too, because every write is conditional on
+//! `/controller_epoch` (KAFKA-6082). Before 2.1, the older controller could overwrite the newer one's decisions.
+//!
+//! The checker attributes a write of the partition state to a controller if the write increases the leader epoch. When
+//! a partition leader writes its ISR, neither the leader epoch nor the controller epoch changes.
+
+use super::{Context, PropertyInfo, PropertyKind, own_orders};
+use crate::observers::checkers::memory::history::{CommittedLog, History, StateChange};
+use kafka::era::Release;
+use kafka::ids::{ControllerEpoch, NodeId};
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::one_active_controller as usize,
+    name: "one-active-controller",
+    claim: "after a controller is elected, no earlier controller changes a partition's leader or leader \
+         epoch. A broker that knows the new controller accepts no request from an earlier controller",
+    broken: "a deposed controller still changes partition state",
+    also_called: "SingleController",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KAFKA-6082",
+    excused: "none",
+};
+
+pub(in crate::observers::checkers) fn on_state(
+    change: &StateChange,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if !is_broken(change) {
+        return;
+    }
+    let StateChange { partition, controller_epoch, newest_controller, .. } = change;
+    context.find(&INFO, ghost, ghost.committed_end(), || {
+        vec![format!(
+            "{partition}: the controller of epoch {controller_epoch} wrote the partition state \
+                 after the controller of epoch {newest_controller} was elected."
+        )]
+    });
+}
+
+/// The last controller request that a broker has accepted.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+struct AcceptedRequest {
+    /// The incarnation number of the broker process that accepted the controller's request. It grows with each restart.
+    life: u32,
+    /// The number of controller requests that the broker has applied.
+    count: u64,
+    /// The controller epoch of the last controller request that the broker accepted.
+    to: ControllerEpoch,
+}
+
+/// The last controller request that each broker has accepted, indexed by node.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct AcceptedRequests(Arc<Vec<AcceptedRequest>>);
+
+impl AcceptedRequests {
+    /// Checks whether a broker has accepted a controller's request although the broker knows that this controller has
+    /// been deposed.
+    pub(in crate::observers::checkers) fn observe(&mut self, history: &History, context: &mut Context<'_>) {
+        for (index, slot) in context.nodes.slots.iter().enumerate() {
+            let node = NodeId(index as u16);
+            let Some(broker) = context.nodes.broker(node) else { continue };
+            let (life, count) = (slot.life, broker.carried_out().count);
+            let now = AcceptedRequest { life, count, to: broker.obeyed_controller() };
+            if self.0.get(index) == Some(&now) {
+                continue;
+            }
+            let all = Arc::make_mut(&mut self.0);
+            all.resize(all.len().max(index + 1), AcceptedRequest::default());
+            let before = std::mem::replace(&mut all[index], now);
+            let partition = history.partitions().next();
+            let Some(ghost) = partition.and_then(|partition| history.get(partition)) else { continue };
+            if count > 0 {
+                own_orders::on_order(node, broker, ghost, context);
+            }
+            if before.life == now.life && now.to < before.to {
+                let broker_name = context.nodes.name(node).to_owned();
+                context.find(&INFO, ghost, ghost.committed_end(), || {
+                    vec![format!(
+                        "{broker_name} accepts a request with controller epoch {old_epoch}, although it has \
+                         already accepted a request with the newer controller epoch {new_epoch}.",
+                        old_epoch = now.to,
+                        new_epoch = before.to
+                    )]
+                });
+            }
+        }
+    }
+}
+
+/// Returns whether this change of a partition's state was written by a controller after a newer controller was elected.
+pub(in crate::observers::checkers) fn is_broken(change: &StateChange) -> bool {
+    change.by_controller && change.controller_epoch < change.newest_controller
+}

@@ -1,0 +1,49 @@
+//! `one-leader-per-epoch`: at most one broker ever appends as leader of one partition in one epoch.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::Role;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::one_leader_per_epoch as usize,
+    name: "one-leader-per-epoch",
+    claim: "in one leader epoch at most one broker appends to a partition as its leader",
+    broken: "two brokers append as leader in the same leader epoch",
+    also_called: "OneLeaderPerEpoch, ElectionSafety",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "none",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let seen = &ghost.replicas[change.index];
+    // Check only the batches that a leader has appended. Skip a replica that has only just become leader: after a
+    // broker restart, all the old batches in its log look newly appended to the checkers.
+    if seen.role != Role::Leader || change.role_changed {
+        return;
+    }
+    let Some(first) = seen.batches.get(change.kept) else { return };
+    let (epoch, base) = (seen.leader_epoch, first.base_offset);
+    match ghost.appenders.iter().rev().find(|(known, _)| *known == epoch) {
+        None => ghost.appenders.push((epoch, change.node)),
+        Some((_, node)) if *node == change.node => {}
+        Some((_, other)) => {
+            let (first_broker, second_broker) =
+                (context.nodes.name(*other).to_owned(), context.nodes.name(change.node).to_owned());
+            context.find(&INFO, ghost, base, || {
+                vec![format!(
+                    "{partition}: both {first_broker} and {second_broker} have appended as leader in epoch \
+                     {epoch}.",
+                    partition = ghost.partition
+                )]
+            });
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! `one-member-per-instance`: a `group.instance.id` belongs to one process at a time, the one that joined last
+//! (KIP-345).
+//!
+//! A process that joins with the instance id of another replaces it, and the older process is fenced. It is a violation
+//! if the newest process is fenced in favour of an earlier one.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Process;
+use crate::observers::checkers::memory::groups_seen::{current, members};
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::consumer::membership::{Phase, RebalanceEvent};
+use kafka::era::Release;
+use kafka::error::KafkaError;
+use kafka::ids::{NodeId, Offset};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::one_member_per_instance as usize,
+    name: "one-member-per-instance",
+    claim: "of all processes with the same group.instance.id, only the one that joined last is a group member",
+    broken: "the coordinator accepts the wrong process as a static member",
+    also_called: "FenceExactlyOne",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to a consumer that has not yet learned that a newer process replaced it. \
+         It is not checked after a data loss in __consumer_offsets that the settings allow",
+};
+
+type Name = Arc<str>;
+
+/// The member ids that each static member has had, oldest first, by group and instance id.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
+
+impl OneMemberPerInstance {
+    /// Called when a static member receives its assignment or is fenced. After an assignment, this function checks that
+    /// no other process is a current member with the same `group.instance.id`. After fencing, it checks that the
+    /// coordinator did not fence the member in favour of an older member id.
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let Delivery::Rebalanced(event) = delivery else { return };
+        let nodes = context.nodes;
+        let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
+        let Some(own) = consumer.member().map(|member| &member.membership) else { return };
+        let (Some(instance), (id, _)) = (own.instance(), own.generation()) else { return };
+        let Some(group) = current(nodes, own.group()) else { return };
+        let key = (own.group().clone(), instance.clone());
+        let wrong = match event {
+            RebalanceEvent::Assigned(_) => {
+                let ids = Arc::make_mut(&mut self.0).entry(key).or_default();
+                if ids.last() != Some(id) {
+                    ids.push(id.clone());
+                }
+                let mut others = members(nodes, &group.name).into_iter().filter(|(other, _)| *other != node);
+                others.find(|(_, other)| {
+                    let other = &other.membership;
+                    let (id, generation) = other.generation();
+                    let is_in = generation == group.generation && group.has(id);
+                    other.instance() == Some(instance) && other.phase() == Phase::Stable && is_in
+                })
+            }
+            RebalanceEvent::Refused(KafkaError::FencedInstanceId) => {
+                let counted = group.static_member(Some(instance));
+                let ids = self.0.get(&key).map_or(&[][..], Vec::as_slice);
+                is_older(ids, counted.as_ref(), id)
+                    .then(|| (node, consumer.member().expect("the consumer is a group member")))
+            }
+            _ => None,
+        };
+        let Some((other, _)) = wrong else { return };
+        let Some(ghost) =
+            crate::observers::checkers::memory::groups_seen::offsets_partition(history, nodes, &group.name)
+        else {
+            return;
+        };
+        // Do not report a violation if `__consumer_offsets` has lost records in an unclean election or a power loss.
+        // The record with the latest member id may be among the lost records.
+        if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
+            return;
+        }
+        let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(other));
+        let line = match consumer_name == other_consumer {
+            true => format!(
+                "{consumer_name} is fenced as static member {instance} of group {group_id}, although no \
+                 newer process has joined with that group.instance.id. The coordinator still has an outdated \
+                 member id.",
+                group_id = group.name
+            ),
+            false => {
+                format!(
+                    "{consumer_name} and {other_consumer} are both members of group {group_id} with \
+                     group.instance.id {instance}.",
+                    group_id = group.name
+                )
+            }
+        };
+        context.find(&INFO, ghost, Offset(i64::from(node.0)), || vec![line]);
+    }
+}
+
+/// Returns whether the coordinator has an older member id for a `group.instance.id` than this consumer process has.
+///
+/// `counted` is the coordinator's member id, and `own` is the consumer's. `ids` lists all known member ids of the
+/// instance, oldest first. Returns false if `counted` is not in that list.
+fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
+    let place = |id: &Name| ids.iter().rposition(|known| known == id);
+    counted.and_then(place) < place(own) && counted.is_some_and(|counted| place(counted).is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_process_that_joined_last_is_the_member() {
+        let ids: [Name; 2] = ["first".into(), "second".into()];
+        for (counted, own, wrong) in [
+            (Some("first"), "second", true),
+            (Some("second"), "first", false),
+            // In this test case a third consumer process has joined with the same `group.instance.id`. Its member id is
+            // not in `ids` yet, because the checker learns a member id only when the member receives its assignment.
+            (Some("third"), "second", false),
+            (None, "second", false),
+        ] {
+            assert_eq!(is_older(&ids, counted.map(Name::from).as_ref(), &own.into()), wrong, "{counted:?}");
+        }
+    }
+}

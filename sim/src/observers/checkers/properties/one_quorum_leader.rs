@@ -1,0 +1,51 @@
+//! `one-quorum-leader`: in each epoch of the metadata quorum at most one controller leads.
+//!
+//! A leader needs the votes of a majority. Each voter votes at most once in an epoch, and writes its vote to disk
+//! before it responds. A voter whose disk is wiped forgets its vote, and may vote again in the same epoch.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::quorum_seen::{Leading, QuorumSeen};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+use kafka::raft::metadata_log::MetadataLog;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::one_quorum_leader as usize,
+    name: "one-quorum-leader",
+    claim: "in each epoch of the metadata quorum at most one controller leads",
+    broken: "two controllers lead the metadata quorum in the same epoch",
+    also_called: "Raft's ElectionSafety",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 3, 0),
+    source: "KIP-595",
+    excused: "the property is not checked in clusters with ZooKeeper, or when half or more of the \
+         controllers have lost records from their disks",
+};
+
+pub(in crate::observers::checkers) fn on_leading(
+    leading: &Leading<'_>,
+    seen: &QuorumSeen,
+    context: &mut Context<'_>,
+) {
+    let Some(other) = other_leader(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };
+    let name = |node| context.nodes.name(node).to_owned();
+    let line = format!(
+        "{controller} leads the metadata quorum in epoch {epoch}, but {other_controller} has already been \
+         the leader in the same epoch.",
+        controller = name(leading.node),
+        epoch = leading.epoch,
+        other_controller = name(other)
+    );
+    // Report two quorum leaders in the same epoch only once for that epoch. `find_in` drops repeated violations that
+    // have the same offset, so pass the epoch as the offset.
+    context.find_in(&INFO, MetadataLog::partition(), Offset(i64::from(leading.epoch.0)), || vec![line]);
+}
+
+/// Looks for a second leader in the epoch of a newly elected quorum leader. Returns the controller that led that epoch
+/// first, or `None` if there is no second leader.
+pub(in crate::observers::checkers) fn other_leader(
+    leading: &Leading<'_>,
+    seen: &QuorumSeen,
+) -> Option<NodeId> {
+    seen.leaders.get(&leading.epoch).copied().filter(|first| leading.begins && *first != leading.node)
+}

@@ -1,0 +1,50 @@
+//! `own-orders`: a broker applies no controller request that was meant for an earlier incarnation of the broker.
+//!
+//! A broker that restarts quickly can receive requests that the controller sent before the restart. It would then lead,
+//! follow or delete replicas based on outdated state. Since 2.2 each request carries the broker epoch that it is meant
+//! for (KIP-380).
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::CommittedLog;
+use kafka::broker::Broker;
+use kafka::broker::control::CarriedOut;
+use kafka::era::Release;
+use kafka::ids::NodeId;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::own_orders as usize,
+    name: "own-orders",
+    claim: "a broker does not apply a controller request that was meant for an earlier incarnation of the broker",
+    broken: "a broker applies a controller request that was meant for its previous incarnation",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(2, 2, 0),
+    source: "KIP-380",
+    excused: "none",
+};
+
+/// Checks that the controller request that a broker has just applied was not meant for an earlier incarnation of the
+/// broker.
+pub(in crate::observers::checkers) fn on_order(
+    node: NodeId,
+    broker: &Broker,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let order = broker.carried_out();
+    let Some((earlier_epoch, current_epoch)) = problem(&order) else { return };
+    let broker_name = context.nodes.name(node).to_owned();
+    context.find(&INFO, ghost, ghost.committed_end(), || {
+        vec![format!(
+            "{broker_name} has broker epoch {current_epoch}, but applies a controller request that was meant \
+             for its earlier broker epoch {earlier_epoch}."
+        )]
+    });
+}
+
+/// Detects a controller request that was meant for an earlier incarnation of the broker. For such a request, returns
+/// the broker epoch in the request and the broker's current epoch.
+pub(in crate::observers::checkers) fn problem(order: &CarriedOut) -> Option<(i64, i64)> {
+    let (meant_for, own) = (order.meant_for?, order.in_life?);
+    (meant_for < own).then_some((meant_for.0, own.0))
+}

@@ -1,0 +1,103 @@
+//! `prefix-per-epoch`: two replicas that have the same leader epoch at the same offset have equal logs up to that
+//! offset.
+//!
+//! This is Raft's log matching property. The checker does not compare whole logs. It checks that each batch is the same
+//! on every replica, and that the batch just before it is also the same. By induction, all earlier batches are then the
+//! same too.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog, Link, Log};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+use kafka::log::partition_log::BatchInfo;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::prefix_per_epoch as usize,
+    name: "prefix-per-epoch",
+    claim: "if two replicas have the same leader epoch at the same offset, their logs are equal up to that offset",
+    broken: "two replicas have the same leader epoch at an offset, but their logs differ at or below that offset",
+    also_called: "the property is also called PrefixPerEpoch; Raft calls it Log Matching",
+    kind: PropertyKind::Mechanism,
+    since: Release::new_0(11, 0, 0),
+    source: "KIP-101",
+    excused: "the property does not apply to: records that were lost because at least min.insync.replicas \
+         machines lost power; a replica that was deleted",
+};
+
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if !context.in_force(&INFO) {
+        return;
+    }
+    let from = change.kept;
+    for index in from..ghost.replicas[change.index].batches.len() {
+        let batches = &ghost.replicas[change.index].batches;
+        let link = link(batches, index, change.node);
+        // Look for a known batch with the same offset and leader epoch. `ghost.links` is a sorted list of all batches
+        // that any replica has had. The lookup is fast, because appended batches nearly always belong near the end of
+        // the list.
+        let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
+        let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
+        match known {
+            None => ghost.links.insert(place, link),
+            Some(known) if agree(&known, &link) => {}
+            // Two replicas have the same batch, but different batches before it. That is allowed if DeleteRecords or
+            // retention has deleted the earlier offsets. One replica may not know of the deletion yet.
+            Some(known) if known.batch == link.batch && key(&link.batch).0 <= ghost.deleted => {}
+            // Two different batches may have the same offset and leader epoch in two cases, which are not violations:
+            // - A leader lost its log in a power loss, and then became leader in the same epoch again.
+            // - A broker's replica was deleted, so the broker forgot the newer epochs. The broker then accepted a
+            //   delayed request to become leader in an old epoch.
+            Some(known)
+                if ghost.is_lost_to_power(&known.batch)
+                    || ghost.was_deleted(known.node, known.batch.epoch) =>
+            {
+                if !ghost.given_anew.contains(&key(&link.batch)) {
+                    ghost.given_anew.push(key(&link.batch));
+                }
+            }
+            Some(known) => {
+                let (broker, other_broker) =
+                    (context.nodes.name(known.node).to_owned(), context.nodes.name(change.node).to_owned());
+                let (offset, epoch) = key(&link.batch);
+                context.find(&INFO, ghost, offset, || {
+                    if broker == other_broker {
+                        return vec![format!(
+                            "{partition}: {broker} has stored offset {offset} a second time in leader epoch {epoch}. \
+                             The batch at that offset, or the batch before it, differs from the first time.",
+                            partition = ghost.partition
+                        )];
+                    }
+                    vec![format!(
+                        "{partition}: {broker} and {other_broker} both have offset {offset} in leader epoch {epoch}, \
+                         but their logs differ at that offset or in the preceding batch.",
+                        partition = ghost.partition
+                    )]
+                });
+            }
+        }
+    }
+}
+
+/// Returns the batch at `index` in a replica's log, together with the leader epoch and CRC of the batch before it.
+pub(in crate::observers::checkers) fn link(batches: &Log, index: usize, node: NodeId) -> Link {
+    let before = index.checked_sub(1).and_then(|before| batches.get(before));
+    let batch = *batches.get(index).expect("the caller passes a valid index");
+    Link { batch, before: before.map(|before| (before.epoch, before.crc)), node }
+}
+
+/// Compares two replicas' batches at the same offset and leader epoch. Returns true if the batches are equal, and the
+/// batches just before them are also equal. If either batch is the first in its log, the preceding batches are not
+/// compared.
+pub(in crate::observers::checkers) fn agree(one: &Link, two: &Link) -> bool {
+    one.batch == two.batch && (one.before.is_none() || two.before.is_none() || one.before == two.before)
+}
+
+/// Returns the base offset and leader epoch of a batch. This pair identifies the batch when the logs of replicas are
+/// compared.
+pub(in crate::observers::checkers) fn key(batch: &BatchInfo) -> (Offset, kafka::ids::LeaderEpoch) {
+    (batch.base_offset, batch.epoch)
+}

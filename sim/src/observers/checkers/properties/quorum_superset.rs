@@ -1,0 +1,81 @@
+//! `quorum-superset`: before it commits, the current leader waits for every replica that the controller may elect.
+//!
+//! This is the purpose of the maximal ISR of KIP-497. The leader waits for both its current ISR and its proposed ISR.
+//! Together they contain the controller's ISR, so every candidate for leader has every committed record.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::ReplicaView;
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::quorum_superset as usize,
+    name: "quorum-superset",
+    claim: "every member of the controller's ISR is in the current leader's ISR or in the ISR that this leader has \
+         proposed. This is checked only while the leader's ISR has at least min.insync.replicas members",
+    broken: "a leader commits records without waiting for a replica that the controller may elect",
+    also_called: "ReplicationQuorumSuperset",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(2, 7, 0),
+    source: "KIP-497",
+    excused: "the property is not checked before Kafka 2.7, where the leader writes the ISR to ZooKeeper \
+         itself and waits for the write",
+};
+
+pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    if !context.in_force(&INFO) {
+        return;
+    }
+    report(problem(ghost, context), ghost, context);
+}
+
+fn report(problem: Option<(usize, String)>, ghost: &CommittedLog, context: &mut Context<'_>) {
+    if let Some((index, candidate)) = problem {
+        let (node, offset) = (ghost.replicas[index].node, ghost.replicas[index].high_watermark);
+        let leader = context.nodes.name(node).to_owned();
+        context.find(&INFO, ghost, offset, || {
+            vec![format!(
+                "{partition}: {candidate} is in the controller's ISR and may be elected, but leader {leader} commits \
+                 records without waiting for that replica.",
+                partition = ghost.partition
+            )]
+        });
+    }
+}
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if context.in_force(&INFO) && ghost.current_leader() == Some(change.index) {
+        report(problem_of(change.index, view, ghost, context), ghost, context);
+    }
+}
+
+/// Looks for a member of the controller's ISR that the current leader ignores when it advances the high watermark.
+/// Returns the leader's index and that member's name.
+pub(in crate::observers::checkers) fn problem(
+    ghost: &CommittedLog,
+    context: &Context<'_>,
+) -> Option<(usize, String)> {
+    let index = ghost.current_leader()?;
+    let view = context.nodes.replica(context.nodes.broker(ghost.replicas[index].node)?, ghost.partition)?;
+    problem_of(index, &view, ghost, context)
+}
+
+fn problem_of(
+    index: usize,
+    view: &ReplicaView<'_>,
+    ghost: &CommittedLog,
+    context: &Context<'_>,
+) -> Option<(usize, String)> {
+    if view.isr.len() < view.min_insync_replicas {
+        return None;
+    }
+    let outside = ghost.state.as_ref()?.isr.iter().find(|member| !view.maximal_isr.contains(member))?;
+    let node = context.nodes.broker_node(*outside)?;
+    Some((index, context.nodes.name(node).to_owned()))
+}

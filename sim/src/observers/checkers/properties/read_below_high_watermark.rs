@@ -1,0 +1,43 @@
+//! `read-below-high-watermark`: a consumer receives only records below the high watermark of the serving replica.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::NodeId;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::read_below_high_watermark as usize,
+    name: "read-below-high-watermark",
+    claim: "a consumer receives only records that were below the replica's high watermark when the replica responded",
+    broken: "a consumer receives a record that is not committed",
+    also_called: "ReadBelowHw, ReadCommittedOnly",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "none",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::Polled { partition, batches, high_watermark, broker, .. } = delivery else { return };
+    let Some(ghost) = history.get(*partition) else { return };
+    let Some(last) = batches.last().filter(|last| last.header.last_offset() >= *high_watermark) else {
+        return;
+    };
+    let offset = last.header.base_offset;
+    let broker_name =
+        context.nodes.broker_node(*broker).map_or("a broker", |node| context.nodes.name(node)).to_owned();
+    let consumer = context.nodes.name(node).to_owned();
+    context.find(&INFO, ghost, offset, || {
+        vec![format!(
+            "{partition}: {broker_name} returned offset {offset} to {consumer} while its high watermark was \
+             {high_watermark}."
+        )]
+    });
+}

@@ -1,0 +1,175 @@
+//! `reset-for-cause`: a consumer's position is not reset while it is valid in the leader's log.
+//!
+//! A position reset or an out-of-range error needs one of two reasons:
+//!
+//! - The position is outside a leader's log, either too low or too high.
+//! - A leader's log lacks the last batch that the consumer read.
+//!
+//! It is enough that the reason held at some time since the consumer last received records. A position that the
+//! application set is not checked until the consumer has read from it.
+
+use super::{Context, Handed, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog, History, Seen, find};
+use kafka::broker::view::Role;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::reset_for_cause as usize,
+    name: "reset-for-cause",
+    claim: "a consumer's position is reset for only two reasons: the position was out of range on a leader, or a \
+         leader lacked the last batch that the consumer read",
+    broken: "a consumer's valid position is reset",
+    also_called: "",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to: positions that the application has set; partitions with \
+         deleted records; positions in a deleted topic",
+};
+
+/// The position of every consumer that has received records, by partition.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct ResetForCause {
+    readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
+}
+
+/// What the checker knows about one consumer's reads from one partition: its position, its last batch, and whether a
+/// reset of the position would be justified.
+#[derive(Copy, Clone, Debug)]
+pub(in crate::observers::checkers) struct Reader {
+    /// The consumer's position.
+    pub position: Offset,
+    /// The base offset, leader epoch and CRC of the last batch that the consumer received. A producer's retry can
+    /// put the same bytes at the same offset in another leader epoch.
+    pub last: (Offset, LeaderEpoch, u32),
+    /// Whether a reset of the consumer's position is justified. This becomes true once some leader's log lacks the
+    /// batch `last` or ends before `position`. Only the time since the consumer read `last` counts.
+    pub has_cause: bool,
+}
+
+impl ResetForCause {
+    pub(in crate::observers::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+        match handed {
+            Handed::Assignment => self.on_process_event(node),
+            Handed::Position(partition) => self.forget(node, *partition),
+            Handed::Records { .. }
+            | Handed::Deletion(..)
+            | Handed::TopicDeletion(_)
+            | Handed::Transaction(_) => {}
+        }
+    }
+
+    /// Forgets the read positions of a consumer whose process has started or ended.
+    pub(in crate::observers::checkers) fn on_process_event(&mut self, node: NodeId) {
+        if self.readers.keys().any(|(by, _)| *by == node) {
+            Arc::make_mut(&mut self.readers).retain(|(by, _), _| *by != node);
+        }
+    }
+
+    /// Forgets the consumers' positions in a partition whose topic was deleted, so that a later reset of those
+    /// positions is not reported as a violation.
+    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.readers).retain(|(_, of), _| *of != partition);
+    }
+
+    /// Forgets a consumer's position in a partition. Resets of that position are then not checked until the consumer
+    /// receives records again.
+    pub(in crate::observers::checkers) fn forget(&mut self, node: NodeId, partition: TopicPartition) {
+        if self.readers.contains_key(&(node, partition)) {
+            Arc::make_mut(&mut self.readers).remove(&(node, partition));
+        }
+    }
+
+    /// Finds the consumer positions that became invalid when a replica changed its role, truncated its log or raised
+    /// its log start offset. A later reset of those positions is not reported as a violation.
+    #[inline]
+    pub(in crate::observers::checkers) fn on_change(&mut self, change: &Change, ghost: &CommittedLog) {
+        let moved = change.role_changed || change.cut || change.start_rose;
+        if !moved || self.readers.is_empty() {
+            return;
+        }
+        let seen = &ghost.replicas[change.index];
+        if !may_be_leader(seen, ghost) {
+            return;
+        }
+        let of_this = |reader: &((NodeId, TopicPartition), Reader)| reader.0.1 == ghost.partition;
+        let all = self.readers.iter().map(|(key, reader)| (*key, *reader));
+        let left: Vec<_> = all
+            .filter(of_this)
+            .filter(|(_, reader)| !reader.has_cause && !has_position(seen, reader))
+            .collect();
+        for (key, reader) in left {
+            Arc::make_mut(&mut self.readers).insert(key, Reader { has_cause: true, ..reader });
+        }
+    }
+
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let (partition, from) = match delivery {
+            Delivery::Polled { partition, position, batches, .. } => {
+                let Some(last) = batches.last() else { return };
+                let Some(ghost) = history.get(*partition) else { return };
+                let last = (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
+                let reader = Reader { position: *position, last, has_cause: false };
+                let reader = Reader { has_cause: has_cause(&reader, ghost), ..reader };
+                Arc::make_mut(&mut self.readers).insert((node, *partition), reader);
+                return;
+            }
+            Delivery::PositionReset { partition, from: Some(from), .. } => (*partition, *from),
+            Delivery::OffsetOutOfRange { partition, position } => (*partition, *position),
+            Delivery::LogTruncated { partition, .. } => return self.forget(node, *partition),
+            Delivery::Rebalanced(event) => {
+                return event.partitions().iter().for_each(|partition| self.forget(node, *partition));
+            }
+            _ => return,
+        };
+        let reader = self.readers.get(&(node, partition)).copied();
+        self.forget(node, partition);
+        let (Some(reader), Some(ghost)) = (reader, history.get(partition)) else { return };
+        if is_broken(&reader, from) {
+            let name = context.nodes.name(node).to_owned();
+            context.find(&INFO, ghost, from, || {
+                vec![format!(
+                    "{partition}: the position of consumer {name} was reset, although that position (offset \
+                     {from}) was valid on every leader."
+                )]
+            });
+        }
+    }
+}
+
+/// Returns whether resetting a consumer's position from offset `from` is a violation. A violation requires that the
+/// consumer reached `from` by reading, and that `from` was valid in every leader's log.
+pub(in crate::observers::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
+    reader.position == from && !reader.has_cause
+}
+
+/// Returns whether the log of a current or former leader justifies a reset of the consumer's position. Such a log ends
+/// before the position, or lacks the last batch that the consumer read.
+pub(in crate::observers::checkers) fn has_cause(reader: &Reader, ghost: &CommittedLog) -> bool {
+    ghost.replicas.iter().any(|seen| may_be_leader(seen, ghost) && !has_position(seen, reader))
+}
+
+/// Returns whether a consumer may treat this replica as the leader: its broker is alive, and it is the leader or has
+/// appended records as the leader.
+fn may_be_leader(seen: &Seen, ghost: &CommittedLog) -> bool {
+    seen.alive
+        && (seen.role == Role::Leader || ghost.appenders.iter().any(|(_, appender)| *appender == seen.node))
+}
+
+/// Returns whether a replica's log has the last batch that the consumer read, and reaches the consumer's position.
+fn has_position(seen: &Seen, reader: &Reader) -> bool {
+    let (offset, epoch, crc) = reader.last;
+    reader.position <= seen.end
+        && seen.start <= offset
+        && find(&seen.batches, offset).is_some_and(|batch| (batch.epoch, batch.crc) == (epoch, crc))
+}

@@ -1,0 +1,62 @@
+//! `restart-keeps`: a restart loses no record that the disk must keep.
+//!
+//! If only the process died, the log must still have all its records. If the machine lost power, the log must still
+//! have all flushed records. The disk guarantees both, and log recovery discards no intact batch.
+//!
+//! The flushed records are those below the recovery point, which a truncation lowers. Records below the log start
+//! offset may be missing.
+//!
+//! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog, Seen};
+use kafka::era::Release;
+use kafka::ids::Offset;
+use kafka::log::partition_log::BatchInfo;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::restart_keeps as usize,
+    name: "restart-keeps",
+    claim: "after a restart a log still has all its records; if the machine lost power, the log still has \
+         all its flushed records",
+    broken: "a restart loses records that were safely on disk",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 0, 0),
+    source: "KAFKA-3968",
+    excused: "the property does not apply to: a damaged disk; the uncommitted records of a follower whose log \
+         directory has failed; records that were truncated or deleted on purpose",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let Some(lost) = change.lost_over_restart else { return };
+    let broker = context.nodes.name(change.node).to_owned();
+    context.find(&INFO, ghost, lost.base_offset, || {
+        vec![format!(
+            "{partition}: the record at offset {offset} was safely on the disk of {broker}, but is missing \
+             after the broker's restart.",
+            partition = ghost.partition,
+            offset = lost.base_offset
+        )]
+    });
+}
+
+/// Returns the offset up to which a log's records must survive a restart of its broker.
+pub(in crate::observers::checkers) fn safe_end(before: &Seen) -> Offset {
+    if before.lost_power { before.flushed } else { before.end }
+}
+
+/// Returns the first batch that a log lost in a restart although it should have survived. A batch should survive if its
+/// last offset is at or above the log start offset (`start`) and below the offset `safe`.
+pub(in crate::observers::checkers) fn first_lost(
+    dropped: &[BatchInfo],
+    safe: Offset,
+    start: Offset,
+) -> Option<BatchInfo> {
+    dropped.iter().copied().find(|batch| batch.last_offset >= start && batch.last_offset < safe)
+}

@@ -1,0 +1,72 @@
+//! `single-owner`: no partition has two owners in a consumer group.
+//!
+//! Two members of the coordinator's latest generation must never own the same partition. A consumer may not know yet
+//! that it was removed from its group or missed a generation. Such a consumer may still act as an owner, but its
+//! commits are rejected.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::groups_seen::{current, members};
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::consumer::member::Member;
+use kafka::consumer::membership::{Phase, RebalanceEvent};
+use kafka::era::Release;
+use kafka::group::metadata::Group;
+use kafka::ids::{NodeId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::single_owner as usize,
+    name: "single-owner",
+    claim: "no partition is assigned to two members of a group's latest generation",
+    broken: "two consumers of one group own the same partition",
+    also_called: "SingleOwner",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to a consumer that was removed from the group or missed a rebalance, and \
+         has not noticed that yet",
+};
+
+/// Checks that no other member owns any partition of a member that has just received its assignment.
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    if !matches!(delivery, Delivery::Rebalanced(RebalanceEvent::Assigned(_))) {
+        return;
+    }
+    let nodes = context.nodes;
+    let crate::base::nodes::Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
+    let Some(own) = consumer.member().map(|member| &member.membership) else { return };
+    let Some(group) = current(nodes, own.group()) else { return };
+    let unfenced = members(nodes, &group.name).into_iter().filter(|(_, member)| is_unfenced(member, group));
+    let unfenced: Vec<(NodeId, &Member)> = unfenced.collect();
+    if unfenced.iter().all(|(other, _)| *other != node) {
+        return;
+    }
+    for partition in own.assigned() {
+        let owns = |member: &Member| member.membership.assigned().contains(partition);
+        let Some((other, _)) = unfenced.iter().find(|(other, member)| *other != node && owns(member)) else {
+            continue;
+        };
+        let Some(ghost) = history.get(*partition) else { continue };
+        let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(*other));
+        let line = format!(
+            "{partition}: both {consumer_name} and {other_consumer} own the partition in generation \
+             {generation} of group {group_id}.",
+            generation = group.generation,
+            group_id = group.name
+        );
+        context.find(&INFO, ghost, Offset(i64::from(group.generation)), || vec![line]);
+    }
+}
+
+/// Returns whether a member has finished joining the group's current generation, so that the coordinator accepts its
+/// offset commits.
+fn is_unfenced(member: &Member, group: &Group) -> bool {
+    let (id, generation) = member.membership.generation();
+    member.membership.phase() == Phase::Stable && generation == group.generation && group.has(id)
+}

@@ -1,0 +1,72 @@
+//! `stable-offset-arrives`: once the cluster is stable, no open transaction blocks `read_committed` consumers forever.
+//!
+//! A hanging transaction is one that no coordinator knows of, because one of its records arrived late or its marker was
+//! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
+
+use super::excuse::is_below_minimum;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::{Nodes, Status};
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use kafka::era::Release;
+use kafka::ids::Offset;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::stable_offset_arrives as usize,
+    name: "stable-offset-arrives",
+    claim: "at the end of the run every leader's last stable offset equals its high watermark",
+    broken: "a hanging transaction blocks read_committed consumers",
+    also_called: "Hanging transaction",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply to: a transaction that a running application still has open; \
+         clusters in which a transaction coordinator cannot write",
+};
+
+/// Returns whether every partition of `__transaction_state` has a leader and a large enough ISR.
+pub(in crate::observers::checkers) fn coordinators_can_write(history: &History, nodes: &Nodes) -> bool {
+    let mut own = history.ghosts().filter(|ghost| ghost.partition.topic.name() == TRANSACTION_STATE_TOPIC);
+    own.all(|ghost| ghost.current_leader().is_some() && !is_below_minimum(ghost, nodes))
+}
+
+/// Returns the last stable offset of the partition's current leader, if there is one.
+pub(in crate::observers::checkers) fn last_stable(ghost: &CommittedLog, nodes: &Nodes) -> Option<Offset> {
+    let leader = &ghost.replicas[ghost.current_leader()?];
+    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition))?;
+    Some(view.log.last_stable_offset(view.high_watermark))
+}
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
+    let is_up = |node| nodes.slot(node).status == Status::Up;
+    if transactions.with_open().any(is_up) || !coordinators_can_write(history, nodes) {
+        return;
+    }
+    for ghost in history.ghosts() {
+        let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
+        let Some(stable) = last_stable(ghost, nodes).filter(|stable| *stable < leader.high_watermark) else {
+            continue;
+        };
+        // A transaction marker cannot be written while the ISR is smaller than `min.insync.replicas`. An open
+        // transaction does not count as hanging during that time.
+        if is_below_minimum(ghost, nodes) {
+            continue;
+        }
+        // The checkers cannot see whether an external client is still working on its transaction.
+        let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        let is_external =
+            |(producer, _, first)| first <= stable && transactions.is_external_producer(producer);
+        if view.is_some_and(|view| view.log.open_transactions().any(is_external)) {
+            continue;
+        }
+        let line = format!(
+            "{partition}: a transaction that starts at offset {last_stable_offset} never ends. \
+             read_committed consumers stop there, although the high watermark is {high_watermark}.",
+            partition = ghost.partition,
+            last_stable_offset = stable,
+            high_watermark = leader.high_watermark
+        );
+        context.find(&INFO, ghost, stable, || vec![line]);
+    }
+}

@@ -1,0 +1,73 @@
+//! `stable-offset-monotone`: a leader's last stable offset never decreases within one leader epoch.
+//!
+//! Every transaction below the last stable offset is complete. If that offset decreased, a `read_committed` consumer
+//! could have received records of an open transaction.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::broker::view::{ReplicaView, Role};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::stable_offset_monotone as usize,
+    name: "stable-offset-monotone",
+    claim: "a leader's last stable offset never decreases within one leader epoch",
+    broken: "a leader's last stable offset decreases",
+    also_called: "LsoMonotone",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-98",
+    excused: "there are no exceptions: this property must always hold within one leader epoch",
+};
+
+/// The last stable offset (LSO) of each leader. A leader has an entry only while its LSO is below its high watermark.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct StableOffsetMonotone {
+    held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,
+}
+
+impl StableOffsetMonotone {
+    pub(in crate::observers::checkers) fn on_change(
+        &mut self,
+        change: &Change,
+        view: &ReplicaView<'_>,
+        ghost: &CommittedLog,
+        context: &mut Context<'_>,
+    ) {
+        self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
+    }
+
+    /// Checks that a leader's new last stable offset (`now`) is not lower than its previous one.
+    #[inline]
+    pub(in crate::observers::checkers) fn on_offset(
+        &mut self,
+        change: &Change,
+        now: Offset,
+        ghost: &CommittedLog,
+        context: &mut Context<'_>,
+    ) {
+        let (key, seen) = ((ghost.partition, change.node), &ghost.replicas[change.index]);
+        let is_held_back = seen.role == Role::Leader && now < seen.high_watermark;
+        let before = match self.held_back.contains_key(&key) || is_held_back {
+            false => None,
+            true => {
+                let held_back = Arc::make_mut(&mut self.held_back);
+                if is_held_back { held_back.insert(key, now) } else { held_back.remove(&key) }
+            }
+        };
+        let Some(before) = before.or(change.high_watermark_before) else { return };
+        if seen.role == Role::Leader && !change.role_changed && now < before {
+            let broker = context.nodes.name(change.node);
+            let line = format!(
+                "{partition}: the last stable offset of the leader {broker} decreased from {before} to {now} \
+                 in leader epoch {epoch}.",
+                partition = ghost.partition,
+                epoch = seen.leader_epoch
+            );
+            context.find(&INFO, ghost, now, || vec![line]);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! `start-as-ordered`: a log start offset never rises further than a DeleteRecords request or retention justifies.
+//!
+//! A log start offset rises only through DeleteRecords, through retention, or when a follower adopts its leader's log
+//! start offset. A separate property, `retention-allows`, checks that retention was allowed to delete the records.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use kafka::era::Release;
+use kafka::ids::Offset;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::start_as_ordered as usize,
+    name: "start-as-ordered",
+    claim: "a log start offset advances only as far as an operator has requested with DeleteRecords, or as far as \
+         retention has deleted segments",
+    broken: "a log start offset exceeds the offset that DeleteRecords requested",
+    also_called: "",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-107",
+    excused: "the property is not checked after a broker has lost records, until that broker has caught up \
+         again",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_change(
+    change: &Change,
+    ghost: &CommittedLog,
+    ever_deleted: Offset,
+    context: &mut Context<'_>,
+) {
+    if !change.start_rose || !is_broken(ghost, change.index, ever_deleted) {
+        return;
+    }
+    let (start, requested_offset) = (ghost.replicas[change.index].start, ghost.ordered);
+    let broker = context.nodes.name(change.node).to_owned();
+    context.find(&INFO, ghost, start, || {
+        vec![format!(
+            "{partition}: the log of {broker} starts at offset {start}, but the operator only requested the \
+             deletion of records below offset {requested_offset}.",
+            partition = ghost.partition
+        )]
+    });
+}
+
+/// Returns whether a replica's log start offset is higher than DeleteRecords requests or retention justify, which is a
+/// violation. Returns false if a power loss or disk damage can explain the offset.
+fn is_broken(ghost: &CommittedLog, index: usize, ever_deleted: Offset) -> bool {
+    let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
+    ghost.replicas[index].start > ghost.ordered.max(ever_deleted) && !excused
+}

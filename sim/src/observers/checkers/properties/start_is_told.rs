@@ -1,0 +1,54 @@
+//! `start-is-told`: a consumer that asks to start at the earliest offset is not positioned after the log start offset.
+//!
+//! The consumer's initial position must not exceed the highest log start offset that any replica has had. Consumers
+//! that ask to start at the latest offset are not checked. The checker assumes that a consumer asked for the latest
+//! offset if its initial position equals the last end offset that it received.
+
+use super::end_offset_monotone::EndOffsetMonotone;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::start_is_told as usize,
+    name: "start-is-told",
+    claim: "a consumer that requests the earliest offset never starts above the highest log start offset that any \
+         replica has had",
+    broken: "a consumer that requests the earliest offset receives an offset above the log start offset",
+    also_called: "",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to a topic that was deleted and created again",
+};
+
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    ends: &EndOffsetMonotone,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
+    let Some(ghost) = history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
+    let start = latest_start(ghost, history);
+    if *to <= start || ends.last(node, *partition) == Some(*to) {
+        return;
+    }
+    let name = context.nodes.name(node).to_owned();
+    context.find(&INFO, ghost, *to, || {
+        vec![format!(
+            "{partition}: the consumer {name} starts reading at offset {to}, but the highest log \
+                 start offset of any replica is {start}."
+        )]
+    });
+}
+
+/// Returns the highest log start offset that any replica of the partition has had.
+fn latest_start(ghost: &CommittedLog, history: &History) -> Offset {
+    let starts = ghost.replicas.iter().map(|seen| seen.start);
+    starts.max().unwrap_or(Offset::ZERO).max(history.ever_deleted(ghost))
+}

@@ -1,0 +1,56 @@
+//! `stopped-in-turn`: a delayed StopReplica request must not delete a replica that has since been assigned to the
+//! partition again.
+//!
+//! A StopReplica request carries the leader epoch in which the controller sent it (KIP-570). A replica that knows a
+//! newer epoch must reject the request.
+//!
+//! When a replica is deleted, the checker finds the last epoch in which the replica was unassigned or being removed.
+//! The deletion is a violation if the replica's own leader epoch is newer.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::history::CommittedLog;
+use kafka::era::Release;
+use kafka::ids::{LeaderEpoch, NodeId};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::stopped_in_turn as usize,
+    name: "stopped-in-turn",
+    claim: "no replica is deleted by a StopReplica request that is older than the replica's current assignment",
+    broken: "a replica is deleted by a stale StopReplica request",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(2, 6, 0),
+    source: "KIP-570",
+    excused: "the property does not apply to a topic that is being deleted",
+};
+
+/// A replica that a stale StopReplica request has deleted. The broker should have rejected the request.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Untimely {
+    /// The node of the broker whose replica the stale StopReplica request deleted.
+    pub node: NodeId,
+    /// The leader epoch that the replica had when a stale StopReplica request deleted it.
+    pub epoch: LeaderEpoch,
+}
+
+pub(in crate::observers::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+    let Some(Untimely { node, epoch }) = ghost.untimely.take() else { return };
+    let broker = context.nodes.name(node).to_owned();
+    context.find(&INFO, ghost, ghost.committed_end(), || {
+        vec![format!(
+            "{partition}: a stale StopReplica request deleted the replica on {broker}. The replica was in leader \
+             epoch {epoch}, and the request was sent in an earlier epoch.",
+            partition = ghost.partition
+        )]
+    });
+}
+
+/// Returns whether the StopReplica request that deleted a replica was stale, so that the broker should have rejected
+/// it.
+///
+/// `own` is the leader epoch that the replica had when it was deleted. `out` is the last leader epoch in which the
+/// broker was not assigned to the partition, or was being removed from it. The request was stale if `own` is newer than
+/// `out`.
+pub(in crate::observers::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
+    own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
+}

@@ -1,0 +1,167 @@
+//! `whole-transaction`: if an application is told that its transaction is committed, all of the transaction is
+//! committed.
+//!
+//! The property is checked against the leaders' logs at the end of the run. If a record is followed by an abort marker,
+//! `read_committed` consumers never receive it, even though it is in the log. A missing marker is not a violation,
+//! because it may still arrive: `stable-offset-arrives` checks that it does.
+//!
+//! The offsets that a consumer group commits in transactions are checked too. The group's committed offset must come
+//! from a transaction that may have been committed. No later committed transaction may have sent another offset for
+//! that partition. Offsets may be missing if their topic was deleted or `offsets.retention.minutes` has passed, because
+//! the group coordinator then removes them.
+
+use super::audit::{Audit, Fate};
+use super::consumed::Consumed;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::clocks::Clocks;
+use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
+use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::memory::transactions::{End, Transaction};
+use kafka::era::Release;
+use kafka::group::metadata::Group;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::whole_transaction as usize,
+    name: "whole-transaction",
+    claim: "if an application is told that its transaction is committed, all records and offsets of that \
+         transaction are committed; no offset of an aborted transaction is committed",
+    broken: "part of a committed transaction is lost",
+    also_called: "the property is also called atomicity; Jepsen calls a violation `lost-write` or a torn \
+         transaction",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-98",
+    excused: "the property does not apply to: data losses that the settings allow; offsets of groups whose \
+         members also commit outside transactions; records and offsets of a deleted topic; expired offsets",
+};
+
+pub(in crate::observers::checkers) fn finish(
+    audit: &Audit,
+    consumed: &Consumed,
+    history: &History,
+    clocks: &Clocks,
+    context: &mut Context<'_>,
+) {
+    if !context.ledger.transactions.are_possible() {
+        return;
+    }
+    for record in audit.records.each() {
+        let Fate::Torn(marker) = record.fate else { continue };
+        let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
+        let line = format!(
+            "the record {name} (offset {offset} of {partition}) was reported to the application as committed, but its \
+             transaction has an abort marker at offset {marker}.",
+            name = record.name,
+            offset = batch.base_offset,
+            partition = record.partition
+        );
+        context.find(&INFO, ghost, batch.base_offset, || vec![line]);
+    }
+    // Check the offsets that were committed in transactions only if no consumer has committed offsets outside a
+    // transaction. A non-transactional commit may have overwritten a transactional one.
+    if consumed.commits == 0 && consumed.failed_commits.is_empty() && !has_lost_anything(history) {
+        offsets(history, clocks, context);
+    }
+}
+
+/// Returns whether `__transaction_state` or `__consumer_offsets` has lost, or may have lost, records.
+pub(super) fn has_lost_anything(history: &History) -> bool {
+    let mut own = history.ghosts().filter(|ghost| {
+        [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
+    });
+    own.any(|ghost| !ghost.lost.is_empty() || ghost.declared().is_some() || ghost.is_made_anew)
+}
+
+fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
+    let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
+    let sent: BTreeSet<&(Arc<str>, TopicPartition)> =
+        transactions.with_offsets().flat_map(|transaction| transaction.offsets.keys()).collect();
+    for key in sent.into_iter().filter(|(group, _)| transactions.explains_offsets_of(group)) {
+        let (name, partition) = key;
+        let Some(offsets_partition) = led_offsets_partition(history, nodes, name) else { continue };
+        let leader = offsets_partition.current_leader().map(|index| offsets_partition.replicas[index].node);
+        let Some(coordinator) = leader.and_then(|node| nodes.broker(node)).map(|broker| broker.groups())
+        else {
+            continue;
+        };
+        let group = coordinator.group(name);
+        if !coordinator.coordinates(offsets_partition.partition.partition)
+            || group.is_some_and(|group| waits(group, *partition))
+        {
+            continue;
+        }
+        let own: Vec<(&Transaction, Offset)> =
+            transactions.with_offsets().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
+        let stored = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
+        let is_for_current_topic = |(of, _): &(&Transaction, Offset)| {
+            of.end == End::Committed && !transactions.began_before_recreation(of, *partition)
+        };
+        let may_have_expired = stored.is_none()
+            && clocks.most_elapsed(context.at) >= coordinator.offsets_retention().millis() as i64;
+        let is_required = own.iter().any(is_for_current_topic)
+            && !may_have_expired
+            && !history.is_being_deleted(partition.topic, nodes);
+        if let Some(wanted) = missing(&own, stored).filter(|_| is_required) {
+            report(key, wanted, stored, offsets_partition, context);
+        } else if let Some(stored) = stored.filter(|stored| is_unwanted(&own, *stored)) {
+            let line = format!(
+                "group {name}: the committed offset of {partition} is {stored}, but the transaction \
+                     that sent this offset was never committed."
+            );
+            context.find(&INFO, offsets_partition, stored, || vec![line]);
+        }
+    }
+}
+
+/// Returns whether the group has an offset for the partition in a transaction that has not ended.
+fn waits(group: &Group, partition: TopicPartition) -> bool {
+    group.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
+}
+
+/// Checks whether a consumer group has lost an offset that it committed in a transaction. `stored` is the group's
+/// current committed offset.
+///
+/// Returns the lost offset, which the last committed transaction passed to `sendOffsetsToTransaction`. Returns `None`
+/// in two cases:
+///
+/// - No transaction is known to have committed.
+/// - `stored` comes from a transaction that may have been the last to commit.
+pub(in crate::observers::checkers) fn missing(
+    all: &[(&Transaction, Offset)],
+    stored: Option<Offset>,
+) -> Option<Offset> {
+    let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
+    let is_over = |(transaction, _): &(&Transaction, Offset)| {
+        committed().any(|(later, _)| transaction.is_before(later))
+    };
+    let (_, last) = committed().find(|one| !is_over(one))?;
+    let mut may_be_stored = all.iter().filter(|one| one.0.may_count() && !is_over(one));
+    (!may_be_stored.any(|(_, offset)| Some(*offset) == stored)).then_some(*last)
+}
+
+/// Returns whether a group's committed offset (`stored`) comes from a transaction that was not committed. That is the
+/// case if at least one transaction passed the offset to `sendOffsetsToTransaction`, and none of those transactions can
+/// have committed.
+pub(in crate::observers::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
+    let mut own = all.iter().filter(|(_, offset)| *offset == stored).peekable();
+    own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())
+}
+
+fn report(
+    (group, partition): &(Arc<str>, TopicPartition),
+    transaction_offset: Offset,
+    stored: Option<Offset>,
+    offsets_partition: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let stored_offset = stored.map_or("none".to_owned(), |offset| offset.to_string());
+    let line = format!(
+        "group {group}: a transaction that was reported as committed set the offset of {partition} to \
+         {transaction_offset}, but the group's committed offset is {stored_offset}."
+    );
+    context.find(&INFO, offsets_partition, transaction_offset, || vec![line]);
+}

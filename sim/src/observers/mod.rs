@@ -1,0 +1,10 @@
+//! Everything that observes a run without changing it.
+//!
+//! [`checkers`] checks the properties and accounts for every record. [`trace`] records the story. [`outages`] and
+//! [`metrics`] measure what clients and operators would see, and [`timeline`] keeps the states that `trial view` shows.
+
+pub mod checkers;
+pub mod metrics;
+pub mod outages;
+pub mod timeline;
+pub mod trace;

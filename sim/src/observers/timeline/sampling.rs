@@ -1,0 +1,83 @@
+//! Decides when the timeline reads metrics and details.
+//!
+//! A metric that describes a state, such as `OpenTransactions`, is read after every event that can change it. Rates,
+//! latencies and counters of traffic change all the time, so they are sampled: at each line of the story, at each fault
+//! or change of a role, and otherwise four times per second of simulated time.
+
+use super::details::{Machines, all_nodes};
+use super::{Moments, Scene};
+use crate::base::facts::EventId;
+use crate::observers::metrics::Value;
+use kafka::ids::NodeId;
+use kafka::time::Micros;
+
+/// The first event after this interval takes a sample.
+pub(super) const SAMPLE_INTERVAL: Micros = Micros(250_000);
+
+impl Moments {
+    /// Records the details and the metrics that an event of `node` has changed. Call it after [`Moments::begin`] and
+    /// after each [`Moments::after`]. `story_lines` is the length of the story so far.
+    pub(crate) fn read_details(
+        &mut self,
+        node: NodeId,
+        story_lines: usize,
+        scene: Scene<'_>,
+        machines: &dyn Machines,
+    ) {
+        if !self.is_on {
+            return;
+        }
+        let (event, nodes) = (EventId(self.first.0 + self.events.len() as u64 - 1), scene.nodes);
+        let has_fault = std::mem::replace(&mut self.faults_read, self.done.len()) < self.done.len();
+        if has_fault || event == self.first {
+            self.details.read_links(event, nodes, machines);
+        }
+        let has_line = std::mem::replace(&mut self.story_lines, story_lines) < story_lines;
+        let has_news = std::mem::take(&mut self.has_note) || !self.changed_replicas.is_empty();
+        for replica in self.changed_replicas.drain(..) {
+            self.details.read_replica(event, replica, nodes, machines);
+        }
+        if has_fault || has_line {
+            self.sample(event, scene);
+        }
+        if self.samples.last() == Some(&event) {
+            all_nodes(nodes).for_each(|node| _ = self.details.read_node(event, node, nodes, machines));
+            self.details.sample(event, nodes, machines);
+        } else if self.details.read_node(event, node, nodes, machines)
+            || has_news
+            || nodes.broker(node).is_none()
+        {
+            self.measure(event, node, scene, |name| !is_sampled(name));
+        }
+    }
+
+    /// Reads all metrics of all nodes, unless that was already done after this event.
+    pub(super) fn sample(&mut self, event: EventId, scene: Scene<'_>) {
+        if self.samples.last() != Some(&event) {
+            self.samples.push(event);
+            self.measured = scene.nodes.now;
+            all_nodes(scene.nodes).for_each(|node| self.measure(event, node, scene, is_in_timeline));
+        }
+    }
+
+    fn measure(&mut self, event: EventId, node: NodeId, scene: Scene<'_>, is_wanted: fn(&str) -> bool) {
+        for name in scene.metrics.names(scene.nodes, node).into_iter().filter(|name| is_wanted(name)) {
+            let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
+            self.metrics.entry((node, name)).or_default().set(event, value);
+        }
+    }
+}
+
+/// Returns whether a metric is read only when a sample is taken.
+pub(crate) fn is_sampled(name: &str) -> bool {
+    let suffixes = ["-rate", "-avg", "-max", "-total", "-ms", "-percent", "Percent", "QueueSize"];
+    name.contains('.') || suffixes.iter().any(|suffix| name.ends_with(suffix))
+}
+
+/// Returns whether the timeline records a metric. It omits the metrics that change merely because time passes, and
+/// keeps only the 99th percentile of each histogram.
+fn is_in_timeline(name: &str) -> bool {
+    let omitted =
+        ["PerSec.OneMinuteRate", ".MeanRate", "time-since-last-run-ms", ".Mean", ".50thPercentile", ".Max"];
+    !omitted.iter().any(|suffix| name.ends_with(suffix))
+}

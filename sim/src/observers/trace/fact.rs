@@ -1,0 +1,160 @@
+//! Converts the trace events (`Fact`) that the simulator kernel reports into lines of the run's printed timeline.
+
+pub use crate::base::facts::{Fact, MessageEvent};
+
+use super::Zoom;
+use super::client_lines;
+use super::lines::{self, Scene, Wording};
+use super::message_lines;
+use crate::base::facts::{LifeEvent, Wait};
+use crate::base::nodes::Process;
+use kafka::era::Era;
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
+use kafka::messages::{Request, Response};
+use kafka::node::{ChannelEvent, ExitReason};
+use kafka::note::Note;
+
+impl MessageEvent {
+    /// Returns the lowest level of detail at which the run's output shows this network event.
+    #[inline]
+    fn zoom(self) -> Zoom {
+        match self {
+            MessageEvent::Held | MessageEvent::Released => Zoom::Story,
+            MessageEvent::Sent | MessageEvent::Lost => Zoom::Messages,
+            MessageEvent::Arrived => Zoom::Effects,
+        }
+    }
+}
+
+impl Fact<'_> {
+    /// Returns whether this trace event is recorded before the node reacts to it, so that the node's state has not
+    /// changed yet. The arrival of a request is an example.
+    pub(super) fn is_before_step(&self) -> bool {
+        matches!(
+            self,
+            Fact::Command(_)
+                | Fact::Channel { .. }
+                | Fact::Request { event: MessageEvent::Arrived, .. }
+                | Fact::Response { event: MessageEvent::Arrived, .. }
+        )
+    }
+
+    /// Returns the lowest level of detail that prints this message, or `None` if the trace event is not about a
+    /// message.
+    #[inline]
+    pub(super) fn zoom_of_message(&self) -> Option<Zoom> {
+        match self {
+            Fact::Request { event, .. } | Fact::Response { event, .. } => Some(event.zoom()),
+            _ => None,
+        }
+    }
+
+    /// If this trace event was reported by a replica, such as a log truncation, returns the replica's partition.
+    pub(super) fn changed_replica(&self) -> Option<TopicPartition> {
+        match self {
+            Fact::Note(Note::Replica(partition, _)) => Some(*partition),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the printed line for a trace event. Returns `None` if the event has no line at the level of detail that is
+/// being recorded.
+pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
+    match fact {
+        Fact::Note(note) => lines::note(note, scene),
+        Fact::Delivery(delivery) => client_lines::delivery(delivery, scene),
+        Fact::Life(life, exit) => Some(lines::plain(Zoom::Story, self::life(*life, *exit, scene)?)),
+        Fact::Request { to, request, event, .. } => {
+            let is_ping = matches!(request, Request::ZooKeeper(ZooKeeperRequest::Ping));
+            message(*to, *event, is_ping, scene, |era| match event {
+                MessageEvent::Held | MessageEvent::Released => request.api().name_in(era).to_owned(),
+                _ => message_lines::request(request, era),
+            })
+        }
+        Fact::Response { to, response, event } => {
+            let is_pong = matches!(response, Response::ZooKeeper(it) if it.answer == ZooKeeperAnswer::Pong);
+            message(*to, *event, is_pong, scene, |era| match (event, response.api()) {
+                (MessageEvent::Held | MessageEvent::Released, Some(api)) => {
+                    format!("{} response", api.name_in(era))
+                }
+                _ => message_lines::response(response, scene.names, era),
+            })
+        }
+        Fact::Command(command) => {
+            scene.if_recorded(Zoom::Effects)?;
+            Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
+        }
+        Fact::Waits(Wait { what: awaited_event, partition, why: reason }) => {
+            let of = partition.filter(|_| scene.many);
+            let wording = lines::plain(Zoom::Story, format!("waits for {awaited_event}: {reason}"));
+            Some(Wording { of, once: true, ..wording })
+        }
+        Fact::Channel { to, channel, event } => {
+            scene.if_recorded(Zoom::Effects)?;
+            let connection_state = match event {
+                ChannelEvent::Connected { .. } => "connected",
+                ChannelEvent::Accepted => "connection accepted, but the peer does not respond",
+                ChannelEvent::Failed => "could not connect",
+                ChannelEvent::Disconnected => "disconnected",
+            };
+            let peer = scene.nodes.name(*to);
+            Some(lines::plain(
+                Zoom::Effects,
+                format!("{connection_state}: {connection_type:?} to {peer}", connection_type = channel),
+            ))
+        }
+    }
+}
+
+/// Returns the printed line for an event of a network message. A message can be sent, delivered or lost. It can also be
+/// held back by an injected fault, and released when the fault ends.
+fn message(
+    to: NodeId,
+    event: MessageEvent,
+    is_ping: bool,
+    scene: &Scene<'_>,
+    text: impl Fn(&Era) -> String,
+) -> Option<Wording> {
+    // ZooKeeper pings are so frequent that they are printed only at the highest level of detail.
+    let zoom = if is_ping { Zoom::Effects } else { event.zoom() };
+    scene.if_recorded(zoom)?;
+    let (destination, message) = (scene.nodes.name(to), text(scene.era()));
+    let text = match event {
+        MessageEvent::Sent => format!("→ {destination}: {message}"),
+        MessageEvent::Arrived => format!("{message} arrives at {destination}"),
+        MessageEvent::Held => format!("{message} is HELD on its way to {destination}"),
+        MessageEvent::Released => format!("{message} is no longer held, and continues to {destination}"),
+        MessageEvent::Lost => format!("{message} is LOST on its way to {destination}"),
+    };
+    Some(lines::plain(zoom, text))
+}
+
+fn life(life: LifeEvent, exit: Option<ExitReason>, scene: &Scene<'_>) -> Option<String> {
+    let is_client =
+        matches!(*scene.nodes.slot(scene.node).process, Process::Producer(_) | Process::Consumer(_));
+    let text = match (life, exit) {
+        (LifeEvent::Started, _) => return None, // The process reports its own start, in more detail.
+        (LifeEvent::Ended, None) if is_client => "is KILLED: loses its memory",
+        (LifeEvent::Ended, None) => "is KILLED: loses its memory, but not the page cache",
+        (LifeEvent::Ended, Some(ExitReason::ShutDown)) => "stops cleanly",
+        (LifeEvent::Ended, Some(ExitReason::NodeExists)) => {
+            "EXITS: the znode of its previous incarnation still exists (NodeExists)"
+        }
+        (LifeEvent::Ended, Some(ExitReason::FollowerAheadOfLeader)) => {
+            "HALTS: its log is longer than its leader's"
+        }
+        (LifeEvent::Ended, Some(ExitReason::LogDirectoryFailed)) => "HALTS: its log directory failed",
+        (LifeEvent::Ended, Some(ExitReason::InconsistentBrokerId)) => {
+            "EXITS: its log directory cannot be used"
+        }
+        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: fatal error in its metadata log",
+        (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
+            "EXITS: it could not register with a controller within initial.broker.registration.timeout.ms"
+        }
+        (LifeEvent::LostPower, _) => "LOSES POWER",
+        (LifeEvent::DiskDamaged, _) => "its disk is DAMAGED",
+    };
+    Some(text.to_owned())
+}

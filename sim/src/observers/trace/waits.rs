@@ -1,0 +1,311 @@
+//! Explains long client waits in a run's printed timeline. Each line says what a client is waiting for, and what causes
+//! the delay.
+//!
+//! All clients are checked every second. A wait is reported if it has lasted for [`LONG`] and its cause is known. Known
+//! causes include:
+//!
+//! - a machine that is off, or a paused process
+//! - a cut network link, or a message held in the network
+//! - a partition with no eligible leader
+//! - a stopped leader whose session has not expired yet
+
+use super::unowned::unowned;
+use crate::base::facts::Wait;
+use crate::base::nodes::{Nodes, Process, Status};
+use crate::engine::net::Network;
+use crate::observers::checkers::excuse::known_brokers;
+use kafka::client::Awaited;
+use kafka::consumer::member::Member;
+use kafka::group::metadata::Member as GroupMember;
+use kafka::group::{OFFSETS_TOPIC, partition_for};
+use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
+use kafka::time::{Micros, Time};
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
+use std::collections::BTreeMap;
+
+/// A client's wait is printed only if it lasts at least this long.
+const LONG: Micros = Micros(3_000_000);
+const NETWORK_CUT: &str = "the network between the two nodes is cut";
+
+/// The interval at which the simulator checks what each client is waiting for.
+const PERIOD: Micros = Micros(1_000_000);
+
+/// Tracks what each client is waiting for, and since when.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Waits {
+    due: Time,
+    since: BTreeMap<(NodeId, Awaited), Since>,
+    /// Tracks how long a consumer group has left partitions of a subscribed topic unassigned. The key is the first
+    /// group member that subscribes to the topic, and the topic.
+    unowned: BTreeMap<(NodeId, Topic), Since>,
+}
+
+#[derive(Clone, Debug)]
+struct Since {
+    began: Time,
+    /// The reason for the client's wait, as last printed. `None` if the wait has not been printed yet.
+    told: Option<String>,
+}
+
+impl Waits {
+    #[inline]
+    pub fn are_due(&self, now: Time) -> bool {
+        self.due <= now
+    }
+
+    /// Checks what all clients are waiting for. Returns the waits that should be printed at this time.
+    pub fn look(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
+        let now = nodes.now;
+        self.due = now + PERIOD;
+        let before = std::mem::take(&mut self.since);
+        let mut long = Vec::new();
+        for index in 0..nodes.slots.len() {
+            let client = NodeId(index as u16);
+            let slot = nodes.slot(client);
+            let awaited = match &*slot.process {
+                _ if slot.status != Status::Up => continue,
+                Process::Producer(producer) => producer.awaits(),
+                Process::Consumer(consumer) => consumer.awaits(),
+                _ => continue,
+            };
+            let scene = WaitContext { nodes, network, client };
+            for awaited in awaited {
+                let key = (client, awaited);
+                let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
+                // A client's long wait is normally printed only once. A wait for a coordinator or for topic metadata is
+                // printed again whenever its reason changes. Nothing else in the output would show such a change, for
+                // example the creation of a missing topic.
+                if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
+                    && now.since(since.began) >= LONG
+                    && let Some(wait) = scene.explain(awaited)
+                    && since.told.as_ref() != Some(&wait.why)
+                {
+                    since.told = Some(wait.why.clone());
+                    long.push((client, wait));
+                }
+                self.since.insert(key, since);
+            }
+        }
+        let before = std::mem::take(&mut self.unowned);
+        for (client, topic, wait) in unowned(nodes) {
+            let mut since = before.get(&(client, topic)).cloned().unwrap_or(Since { began: now, told: None });
+            if now.since(since.began) >= LONG && since.told.as_ref() != Some(&wait.why) {
+                since.told = Some(wait.why.clone());
+                long.push((client, wait));
+            }
+            self.unowned.insert((client, topic), since);
+        }
+        long
+    }
+}
+
+struct WaitContext<'a> {
+    nodes: &'a Nodes,
+    network: &'a Network,
+    client: NodeId,
+}
+
+impl WaitContext<'_> {
+    /// Describes what the client is waiting for, and the reason for the delay. Returns `None` if the reason is unknown.
+    fn explain(&self, awaited: Awaited) -> Option<Wait> {
+        let wait = |what: String, partition, why| Some(Wait { what, partition, why });
+        match awaited {
+            Awaited::Answer { from, written, .. } => {
+                let why = self.no_response_reason(from).or_else(|| match written {
+                    Some(partition) => self.missing_member(from, partition),
+                    None => self.late_member(from),
+                })?;
+                let broker = self.nodes.name(from);
+                wait(format!("a response from {broker}"), written, why)
+            }
+            Awaited::Versions(from) => {
+                let broker = self.nodes.name(from);
+                wait(format!("ApiVersions from {broker}"), None, self.no_response_reason(from)?)
+            }
+            Awaited::Leader(partition) => {
+                if let Some(leader) = self.unreachable_leader(partition) {
+                    let broker = self.nodes.name(leader);
+                    let what = format!("a connection to the partition leader {broker}");
+                    return wait(what, Some(partition), NETWORK_CUT.to_owned());
+                }
+                let why = self.no_reachable_broker().or_else(|| self.leaderless(partition))?;
+                wait("a leader".to_owned(), Some(partition), why)
+            }
+            Awaited::Metadata(topic) => {
+                let why = self.no_reachable_broker().or_else(|| self.unknown(topic))?;
+                wait(format!("metadata of topic {topic}"), None, why)
+            }
+            Awaited::Epoch(partition) => {
+                let epoch = self.nodes.control_plane().partition_state(partition)?.0.leader_epoch;
+                let why = format!(
+                    "brokers report leader epoch {epoch}; the client ignores metadata if it has already seen \
+                     a higher epoch"
+                );
+                wait("a leader".to_owned(), Some(partition), why)
+            }
+            Awaited::Commit => {
+                let mut assigned = self.member()?.membership.assigned().iter();
+                let gone = assigned.find(|of| self.nodes.control_plane().partition_state(**of).is_none())?;
+                let why = format!(
+                    "topic {} is deleted, so the offset commit is retried for max.poll.interval.ms",
+                    gone.topic
+                );
+                wait(
+                    "an offset commit that must finish before the consumer rejoins its group".to_owned(),
+                    None,
+                    why,
+                )
+            }
+            Awaited::Coordinator => {
+                let why = self.no_reachable_broker().or_else(|| self.no_coordinator())?;
+                let coordinator = match &*self.nodes.slot(self.client).process {
+                    Process::Producer(_) => "the transaction coordinator",
+                    _ => "the group coordinator",
+                };
+                wait(coordinator.to_owned(), None, why)
+            }
+        }
+    }
+
+    /// Returns the reason why `peer` does not respond, if one is known.
+    fn no_response_reason(&self, peer: NodeId) -> Option<String> {
+        let is_held = |connection: &&crate::engine::net::connection::Connection| {
+            let ends = (connection.opener, connection.acceptor) == (self.client, peer);
+            ends && connection
+                .lanes
+                .iter()
+                .flat_map(|lane| &lane.backlog)
+                .any(|parked| parked.held_by.is_some())
+        };
+        let why = match self.nodes.slot(peer).status {
+            // The connection is still open although the remote node is down, so the remote machine must have lost
+            // power. If only the remote process had ended, its operating system would have closed the connection.
+            Status::Down => "the remote machine is off, so it has not closed the connection",
+            Status::Paused => "the remote process is paused",
+            Status::Up if self.is_cut(peer) => NETWORK_CUT,
+            Status::Up => {
+                self.network.connections.all().find(is_held)?;
+                "a message between the two nodes is held in the network"
+            }
+        };
+        Some(why.to_owned())
+    }
+
+    fn is_cut(&self, peer: NodeId) -> bool {
+        let links = &self.network.links;
+        links.is_cut(self.client, peer) || links.is_cut(peer, self.client)
+    }
+
+    /// If a running leader cannot acknowledge a write because an ISR member is down or paused, returns a description of
+    /// that reason.
+    fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
+        let (state, _) = self.nodes.control_plane().partition_state(partition)?;
+        let missing = state.isr.iter().find_map(|member| {
+            let node = self.nodes.broker_node(*member).filter(|node| *node != leader)?;
+            Some((node, self.absence(node)?))
+        });
+        let (node, down_or_paused) = missing?;
+        let broker = self.nodes.name(node);
+        Some(format!("ISR member {broker} is {down_or_paused}"))
+    }
+
+    /// Returns "down" or "paused" for a broker that is not running.
+    fn absence(&self, node: NodeId) -> Option<&'static str> {
+        match self.nodes.slot(node).status {
+            Status::Down => Some("down"),
+            Status::Paused => Some("paused"),
+            Status::Up => None,
+        }
+    }
+
+    /// Returns the reason why a partition has no running leader, if one is known.
+    fn leaderless(&self, partition: TopicPartition) -> Option<String> {
+        let (state, _) = self.nodes.control_plane().partition_state(partition)?;
+        let node = |broker: BrokerId| self.nodes.broker_node(broker);
+        let is_absent = |broker: &BrokerId| node(*broker).is_some_and(|node| self.absence(node).is_some());
+        if state.leader == BrokerId::NONE {
+            let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
+            let members = isr.join(",");
+            let why = if isr.len() == 1 {
+                format!("the only member of the ISR {{{members}}} is down, and no other replica is eligible")
+            } else {
+                format!("every member of the ISR {{{members}}} is down, and no other replica is eligible")
+            };
+            return state.isr.iter().all(is_absent).then_some(why);
+        }
+        let leader = node(state.leader)?;
+        let (broker, down_or_paused) = (self.nodes.name(leader), self.absence(leader)?);
+        Some(format!("{broker} is {down_or_paused}, but remains the leader until its session expires"))
+    }
+
+    /// Returns the leader of a partition if it is running but this client cannot reach it.
+    fn unreachable_leader(&self, partition: TopicPartition) -> Option<NodeId> {
+        let (state, _) = self.nodes.control_plane().partition_state(partition)?;
+        let leader = self.nodes.broker_node(state.leader)?;
+        (self.absence(leader).is_none() && self.is_cut(leader)).then_some(leader)
+    }
+
+    fn unknown(&self, topic: Topic) -> Option<String> {
+        let first = TopicPartition { topic, partition: 0 };
+        let is_there = self.nodes.control_plane().partition_state(first).is_some();
+        let asks_at = match &*self.nodes.slot(self.client).process {
+            Process::Consumer(consumer) => consumer.asks_for_metadata_at(),
+            _ => Time::ZERO,
+        };
+        match is_there {
+            false => Some("there is no such topic".to_owned()),
+            true => (asks_at > self.nodes.now + LONG).then(|| {
+                "the topic exists now, but the client does not request its metadata until metadata.max.age.ms expires".to_owned()
+            }),
+        }
+    }
+
+    fn member(&self) -> Option<&Member> {
+        match &*self.nodes.slot(self.client).process {
+            Process::Consumer(consumer) => consumer.member(),
+            _ => None,
+        }
+    }
+
+    /// If a running coordinator delays its JoinGroup response because another member has not rejoined yet, returns a
+    /// description of that reason.
+    fn late_member(&self, coordinator: NodeId) -> Option<String> {
+        let own = &self.member()?.membership;
+        let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
+        let waits = |member: &&GroupMember| member.joins.is_some();
+        group.members.iter().filter(waits).find(|member| member.client == *own.client())?;
+        let late = group.members.iter().find(|member| !waits(member))?;
+        let group_member = &late.client;
+        Some(format!("{group_member} has not joined the rebalance"))
+    }
+
+    fn no_coordinator(&self) -> Option<String> {
+        let (topic, name) = match &*self.nodes.slot(self.client).process {
+            Process::Consumer(consumer) => (OFFSETS_TOPIC, consumer.member()?.membership.group().clone()),
+            Process::Producer(producer) => (TRANSACTION_STATE_TOPIC, producer.transactional_id()?),
+            _ => return None,
+        };
+        let all = self.nodes.control_plane().partitions();
+        let all: Vec<_> = all.iter().filter(|partition| partition.topic.name() == topic).collect();
+        let own = partition_for(&name, all.len() as i32);
+        let partition = all.into_iter().find(|partition| partition.partition == own)?;
+        if let Some(coordinator) = self.unreachable_leader(*partition) {
+            let broker = self.nodes.name(coordinator);
+            return Some(format!("the coordinator is {broker}, and {NETWORK_CUT}"));
+        }
+        let reason = self.leaderless(*partition)?;
+        Some(format!("{partition} has no leader: {reason}"))
+    }
+
+    /// If every broker that this client knows is down or unreachable, returns that as the reason why the client is
+    /// waiting. The client keeps retrying those brokers.
+    fn no_reachable_broker(&self) -> Option<String> {
+        let known = known_brokers(self.client, self.nodes)?;
+        let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;
+        if known.iter().all(is_down) {
+            return Some("every broker the client knows is down".to_owned());
+        }
+        let are_unreachable = known.iter().all(|node| is_down(node) || self.is_cut(*node));
+        are_unreachable.then(|| "every broker the client knows is unreachable".to_owned())
+    }
+}

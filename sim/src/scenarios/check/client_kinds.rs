@@ -1,0 +1,83 @@
+//! Decides whether an entry of `cluster.clients` is a producer or a consumer.
+//!
+//! The names `producer-1` and `consumer-1` say so. For any other name, a key that only one kind has decides, and
+//! otherwise the word `producer` or `consumer` in the name.
+
+use super::names::ClientKind;
+use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::grammar::role::is_node_name;
+use crate::scenarios::problem::Problem;
+use kafka::config::{ConfigKind, Definition};
+
+/// The words that refer to other nodes, or to all nodes of one kind.
+const RESERVED: [&str; 8] =
+    ["zookeeper", "operator", "controller", "brokers", "controllers", "clients", "consumers", "producers"];
+
+impl ClientKind {
+    /// Returns the kind of a client in `cluster.clients`, or `None` if the entry is invalid.
+    pub(crate) fn of_client(name: &str, spec: &ClientSpec) -> Option<ClientKind> {
+        kind_of_client(name, spec).ok()
+    }
+}
+
+pub(super) fn kind_of_client(name: &str, spec: &ClientSpec) -> Result<ClientKind, Problem> {
+    if let Some(kind) = ClientKind::of(name) {
+        return Ok(kind);
+    }
+    let is_numbered = name.split_once('-').is_some_and(|(kind, number)| {
+        matches!(kind, "broker" | "controller")
+            || matches!(kind, "producer" | "consumer") && number.bytes().all(|byte| byte.is_ascii_digit())
+    });
+    if is_numbered || RESERVED.contains(&name) || !is_node_name(name) {
+        return Err(Problem::new(format!("`{name}` is not a valid client name")).help(
+            "expected `producer-1`, `consumer-1`, or a name of up to 40 lower-case letters, digits, `-` and `_` that \
+             no other node has, such as `billing-app`",
+        ));
+    }
+    let has_own_setting = |kind, other| {
+        let mut names = spec.settings.names();
+        names.any(|name| Definition::find(kind, name).is_some() && Definition::find(other, name).is_none())
+    };
+    let has_application = *spec != ClientSpec { settings: spec.settings.clone(), ..ClientSpec::default() };
+    let by_keys = (
+        has_own_setting(ConfigKind::Producer, ConfigKind::Consumer),
+        has_own_setting(ConfigKind::Consumer, ConfigKind::Producer) || has_application,
+    );
+    let by_name = (name.contains("producer"), name.contains("consumer"));
+    match if by_keys == (false, false) { by_name } else { by_keys } {
+        (true, false) => Ok(ClientKind::Producer),
+        (false, true) => Ok(ClientKind::Consumer),
+        _ if by_keys == (true, true) => {
+            Err(Problem::new(format!("`{name}` has settings of both a producer and a consumer"))
+                .help("give an application that reads and writes two entries in `clients`"))
+        }
+        _ => Err(Problem::new(format!("`{name}` could be a producer or a consumer")).help(
+            "give it a setting that only one kind has, such as `acks` or `group.id`, or put `producer` or \
+             `consumer` in its name",
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_keys_decide_before_the_name() {
+        for (name, spec, expected) in [
+            ("billing-app", r#"{"group.id": "g"}"#, Some(ClientKind::Consumer)),
+            ("billing-app", r#"{"subscribe": "t"}"#, Some(ClientKind::Consumer)),
+            ("consumer-facing", r#"{"acks": 1}"#, Some(ClientKind::Producer)),
+            ("order-producer", r#"{"client.id": "x"}"#, Some(ClientKind::Producer)),
+            ("billing-app", "{}", None),
+            ("billing-app", r#"{"acks": 1, "group.id": "g"}"#, None),
+            ("broker-7", r#"{"acks": 1}"#, None),
+            ("consumers", r#"{"group.id": "g"}"#, None),
+            ("producer-0", "{}", None),
+            ("Billing", r#"{"acks": 1}"#, None),
+        ] {
+            let kind = ClientKind::of_client(name, &serde_json::from_str(spec).unwrap());
+            assert_eq!(kind, expected, "{name}: {spec}");
+        }
+    }
+}

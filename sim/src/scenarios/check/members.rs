@@ -1,0 +1,99 @@
+//! Validates the references to consumer groups and their members in steps and client entries.
+
+use super::mentions::{self, partition_at};
+use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::limits::THREADS;
+use crate::scenarios::names::{ClientKind, Names};
+use crate::scenarios::own_assignor::OwnAssignor;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::words::{Many, Partition, Setting};
+
+fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
+    let client = names.clients.iter().find(|client| client.name == consumer)?;
+    client.spec.settings.get("group.id").map(|Setting(group)| group.as_str())
+}
+
+/// Checks that the consumer exists and has a `group.id`.
+pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
+    let mut consumers = names.clients.iter().filter(|client| client.kind == ClientKind::Consumer);
+    if !consumers.clone().any(|client| client.name == name) {
+        let problem = Problem::new(format!("there is no consumer `{name}`"))
+            .near_or_list(name, consumers.by_ref().map(|client| client.name.as_str()))
+            .help("declare group members in `cluster.clients`");
+        return Err((path.clone(), problem));
+    }
+    if group_of(names, name).is_none() {
+        let problem = Problem::new(format!("{name} is not in a consumer group"));
+        return Err((
+            path.clone(),
+            problem.help("give the consumer a `group.id`, in its own entry or in `cluster.consumers`"),
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that each of these consumers exists and has a `group.id`.
+pub fn members(names: &Names, many: &Many<String>, path: &Path) -> Result<(), Found> {
+    many.0.iter().enumerate().try_for_each(|(index, name)| member(names, name, &path.index(index)))
+}
+
+/// Checks that the scenario uses the consumer group `name`: a consumer belongs to the group, or a producer commits
+/// offsets for it.
+pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
+    let groups = names.clients.iter().filter_map(|client| group_of(names, &client.name));
+    let mut groups: Vec<&str> = groups.chain(names.groups.iter().map(String::as_str)).collect();
+    groups.sort_unstable();
+    groups.dedup();
+    if names.has_real_clients || groups.contains(&name) {
+        return Ok(());
+    }
+    let problem = Problem::new(format!("no consumer belongs to group `{name}`"));
+    let problem = match groups.is_empty() {
+        true => problem.help("set `group.id` on a consumer to put it in a group"),
+        false => problem.near_or_list(name, groups),
+    };
+    Err((path.clone(), problem))
+}
+
+/// Validates the keys of a client's entry in the scenario file that concern consumer groups, such as `subscribe`.
+pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -> Result<(), Found> {
+    let given = [
+        ("subscribe", spec.subscribe.is_some()),
+        ("assignor", spec.assignor.is_some()),
+        ("processing", spec.processing.is_some()),
+        ("commits", spec.commits.is_some()),
+        ("threads", spec.threads.is_some()),
+        ("pauses", spec.pauses.is_some()),
+        ("once_per_key", spec.once_per_key.is_some()),
+    ];
+    let Some((key, _)) = given.into_iter().find(|(_, given)| *given) else { return Ok(()) };
+    if spec.assign.is_some() && spec.subscribe.is_some() {
+        let problem = Problem::new("a consumer can have `assign` or `subscribe`, but not both");
+        return Err((path.name("subscribe"), problem));
+    }
+    member(names, name, &path.name(key))?;
+    if spec.threads.is_some_and(|threads| threads > THREADS) {
+        let problem = Problem::new(format!("an application can have at most {THREADS} threads"));
+        return Err((path.key("threads"), problem));
+    }
+    if let Some(OwnAssignor::Fixed(table)) = &spec.assignor {
+        for (consumer, partitions) in &table.0 {
+            let path = path.key("assignor");
+            member(names, consumer, &path.name(consumer))?;
+            for (index, Partition(of)) in partitions.0.iter().enumerate() {
+                partition_at(names, *of, &path.key(consumer).index(index))?;
+            }
+        }
+    }
+    for (index, topic) in spec.subscribe.iter().flat_map(|many| &many.0).enumerate() {
+        if topic.contains(['*', '+', '?', '(', '[', '|', '^', '$']) {
+            let problem = Problem::new(format!("`{topic}` is a pattern; expected topic names here"));
+            let help = "to subscribe to a topic pattern, use a `subscribe` step: { \"subscribe\": { \
+                     \"by\": …, \"pattern\": … } }";
+            return Err((path.key("subscribe").index(index), problem.help(help)));
+        }
+        mentions::topic(names, topic, &path.key("subscribe").index(index))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,26 @@
+//! The checks that run before a scenario starts. They cover names, settings, replica assignments, Kafka releases,
+//! overrides of release-dependent behaviour, sizes, and whether each step can have an effect. [`validate`] runs them in
+//! order.
+
+mod client_kinds;
+mod client_quotas;
+pub(in crate::scenarios) mod deployments;
+pub(in crate::scenarios) mod effects;
+pub mod eras;
+pub mod given;
+pub(in crate::scenarios) mod log_dirs;
+pub(in crate::scenarios) mod members;
+pub(in crate::scenarios) mod mentions;
+pub mod names;
+mod notes;
+pub mod order;
+pub(in crate::scenarios) mod posted;
+pub mod settings;
+pub(in crate::scenarios) mod several;
+pub(in crate::scenarios) mod size;
+pub(in crate::scenarios) mod steps;
+pub(in crate::scenarios) mod threads;
+mod throttles;
+pub mod validate;
+mod warnings;
+pub(in crate::scenarios) mod worlds;

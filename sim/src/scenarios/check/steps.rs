@@ -1,0 +1,66 @@
+//! Validates the steps of a scenario one by one. Each kind of step has its own check.
+
+use super::several::one_for_each_node;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::step::{Kind, Step};
+use crate::scenarios::verbs::author;
+
+/// Validates all steps of the scenario.
+pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
+    let path = Path::default().key("steps");
+    steps(names, &scenario.steps, &path, false)?;
+    author::questions(&scenario.steps, &path)
+}
+
+/// Validates a list of scenario steps.
+///
+/// `in_trigger` is true if the list belongs to a `when` step, which runs it when a condition becomes true. Such a list
+/// must not advance time. It also must not contain `ask` or `answer`, the steps that print a question for the reader
+/// and its answer.
+pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Result<(), Found> {
+    for (index, step) in steps.iter().enumerate() {
+        let path = path.index(index);
+        if in_trigger && step.kind() == Kind::Time {
+            let problem = Problem::new(
+                "`run_for`, `run_until` and `skip` are not allowed in `when`: all steps in its `do` list \
+                     run at the same instant",
+            );
+            return Err((path, problem.help("put the steps that advance time after the `when` step")));
+        }
+        if in_trigger && step.added().is_some_and(|added| added.waits()) {
+            let problem =
+                Problem::new(format!("`{}` is not allowed in `when`, because it takes time", step.verb()));
+            return Err((path, problem.help("wait for the condition with `run_until` instead")));
+        }
+        if in_trigger && matches!(step, Step::Ask(_) | Step::Answer(_)) {
+            let problem = Problem::new("`ask` and `answer` are not allowed in `when`");
+            return Err((
+                path,
+                problem.help(
+                    "`ask` prints a question for the reader and `answer` prints its answer, but the steps \
+                     inside `when` might never run",
+                ),
+            ));
+        }
+        check_step(names, step, &path)?;
+    }
+    Ok(())
+}
+
+fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
+    if matches!(step, Step::MayMiss(_)) && step.kind() == Kind::Words {
+        let problem = Problem::new(
+            "`allow_no_effect` (or `may_miss`) cannot be used with `say`, `ask`, `answer` or `expect`",
+        );
+        let help = "use `allow_no_effect` only on a step that performs an action or waits for a condition";
+        return Err((path.name("may_miss"), problem.help(help)));
+    }
+    let each = one_for_each_node(step, &|role| names.each_node(role));
+    match each.map_err(|problem| (path.key(step.verb()), problem))? {
+        Some(each) => each.iter().try_for_each(|step| step.check(names, path)),
+        None => step.check(names, path),
+    }
+}

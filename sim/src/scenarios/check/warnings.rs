@@ -1,0 +1,51 @@
+//! Warnings about a scenario file that is valid and can run, but that its author should update.
+
+use super::effects::first_idle_step;
+use crate::scenarios::eras::has_quorum;
+use crate::scenarios::run::ONLY_A_WARNING;
+use crate::scenarios::text::format::migration_note;
+use crate::scenarios::validate::ValidScenario;
+use kafka::rules::Rule;
+use kafka::rules::isr_writer::IsrWriter;
+
+impl ValidScenario {
+    /// Returns warnings for the author of a scenario file. There are these kinds:
+    ///
+    /// - The file uses an older format.
+    /// - A scenario step cannot have an effect.
+    /// - The file overrides a release-specific Kafka behaviour, but the override cannot have an effect.
+    /// - The file sets a `request_percentage` quota, but does not simulate the thread time of requests.
+    pub fn warnings(&self) -> Vec<String> {
+        migration_note(&self.parsed)
+            .into_iter()
+            .chain(self.idle_step())
+            .chain(self.ignored_rule())
+            .chain(self.unmeasured_request_quota())
+            .collect()
+    }
+
+    fn idle_step(&self) -> Option<String> {
+        // Do not warn about steps without effect in a scenario that a program generated. Such a scenario is recognised
+        // by its empty source text.
+        if self.parsed.source.text.is_empty() {
+            return None;
+        }
+        let (path, mut problem) = first_idle_step(self.scenario(), &self.names, &self.eras)?;
+        problem.help = vec![ONLY_A_WARNING.to_owned()];
+        Some(format!("warning: {}", self.place((path, problem))))
+    }
+
+    fn ignored_rule(&self) -> Option<String> {
+        let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
+        let era = eras
+            .iter()
+            .find(|era| has_quorum(self.scenario(), era) && era.rules.isr_writer != IsrWriter::WITH_KRAFT)?;
+        Some(format!(
+            "warning: {file}: the behaviour override {rule}={value} has no effect in Kafka {era}: \
+             with KRaft, leaders always send ISR changes to the controller",
+            file = self.parsed.source.name,
+            rule = IsrWriter::NAME,
+            value = era.rules.isr_writer
+        ))
+    }
+}

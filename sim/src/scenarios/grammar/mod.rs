@@ -1,0 +1,12 @@
+//! The grammar of scenario files. These types only deserialize, serialize and provide the JSON Schema.
+
+mod added;
+pub mod cluster;
+pub mod file;
+pub(in crate::scenarios) mod forms;
+pub mod groups;
+pub mod own_assignor;
+mod quantities;
+pub(in crate::scenarios) mod role;
+pub mod step;
+pub mod words;

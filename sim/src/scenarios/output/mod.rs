@@ -1,0 +1,19 @@
+//! Reporting on scenario runs: comparison with the expected result, printed runs and tables, comparisons between runs,
+//! and generated documentation pages.
+
+pub mod compare;
+pub mod course;
+pub mod deciding_rule;
+#[cfg(test)]
+mod experience_tests;
+pub mod find;
+pub mod matrix;
+pub mod matrix_data;
+pub mod range;
+pub mod reference;
+pub mod report;
+mod setup;
+#[cfg(test)]
+mod summary_tests;
+pub mod sweep;
+pub mod what_if;

@@ -1,0 +1,344 @@
+//! Tracks the records that a scenario's applications send and read, so that scenario conditions can look them up.
+//!
+//! A record is looked up by its name, which is the value that the scenario file gives it. Records with
+//! simulator-generated values, such as those of a `workload` step, have no names and are only counted. Whether a record
+//! was acknowledged or failed is stored separately, in [`crate::observers::checkers::ledger`].
+
+use super::calls::Calls;
+use super::key_readers::KeyReaders;
+use super::record_styles::{StyleId, Styles};
+use crate::base::nodes::Nodes;
+use crate::base::record_name::{self, RecordName};
+use crate::observers::checkers::audit::NeverSent;
+use crate::observers::checkers::ledger::{Ledger, Outcome};
+use crate::simulation::World;
+use bytes::Bytes;
+use kafka::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
+use kafka::consumer::work::RecordRange;
+use kafka::era::Era;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The outcome of sending a record whose value the scenario file gives, as the producer's application sees it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Told {
+    /// The producer has not yet reported the record to its application, either as acknowledged or as failed.
+    Open,
+    /// The producer reported the record to its application as acknowledged. The value is the time of that report.
+    Acked(Time),
+    /// The producer reported the record to its application as failed. The values are the time of that report and the
+    /// error.
+    Failed(Time, ClientError),
+}
+
+/// Records that an application passed to its producer in one command, and whose values are written in the scenario
+/// file.
+#[derive(Clone, Debug)]
+struct Named {
+    by: NodeId,
+    /// The partition to which the application sent the records, or a placeholder if the producer chooses the partition.
+    partition: TopicPartition,
+    records: Vec<ProducerRecord>,
+    values: Vec<String>,
+}
+
+/// A group of records that a simulated application passes to its producer at one time.
+#[derive(Clone, Debug)]
+pub enum Payload {
+    /// Records whose values are written in the scenario file. Each value also serves as the record's name in scenario
+    /// conditions and in printed output.
+    Named(Vec<String>),
+    /// Records with simulator-generated values. A scenario cannot refer to these records individually. The fields are
+    /// the number of records and the size of each value in bytes. Size 0 means tombstones.
+    Filler(u64, u32),
+}
+
+/// All records that applications passed to their producers during a run.
+#[derive(Clone, Default, Debug)]
+pub struct Sends {
+    sent: u64,
+    /// The sent records whose values are written in the scenario file, grouped by the command that passed them to a
+    /// producer. Records that are resent move to the entry of the new command.
+    named: BTreeMap<SendId, Named>,
+    /// Maps each record value that is written in the scenario file to the id of the latest command that sent the
+    /// record.
+    by_name: BTreeMap<String, SendId>,
+    read: BTreeSet<(String, NodeId)>,
+    /// The key of each consumed record (or its value, if it has no key), by partition and offset. Used to identify a
+    /// record when counting how many times it was processed.
+    keys: BTreeMap<(TopicPartition, Offset), String>,
+    /// The number of times that each application has processed each record.
+    done: BTreeMap<(String, NodeId), usize>,
+    batches: BTreeMap<String, Vec<String>>,
+    filler: u64,
+    /// The number of records with simulator-generated values that scenario steps have passed to each producer.
+    fillers: BTreeMap<NodeId, u64>,
+    /// The latest transactional calls, such as `commitTransaction`, that applications made on each producer, with their
+    /// results.
+    pub calls: Calls,
+    /// The timestamps, keys and tombstones that producers give their records, as set by a scenario's `records` steps.
+    pub styles: Styles,
+    /// Readers that find the last record with a given key in a replica's log. They are used to evaluate the scenario
+    /// condition `latest`.
+    pub key_readers: KeyReaders,
+}
+
+impl Sends {
+    /// Returns the commands that make a producer send the records in `payload`. If the scenario specifies the
+    /// partition, one command sends all records as a batch. If the producer chooses the partition, there is one command
+    /// per record.
+    pub fn produce(
+        &mut self,
+        by: NodeId,
+        to: TopicPartition,
+        payload: Payload,
+        key: Option<&str>,
+    ) -> Vec<Command> {
+        if let Payload::Filler(count, _) = payload {
+            *self.fillers.entry(by).or_default() += count;
+        }
+        match payload {
+            Payload::Named(values) if to.is_known() => vec![self.named(by, to, &values, key)],
+            Payload::Named(values) => values.chunks(1).map(|one| self.named(by, to, one, key)).collect(),
+            Payload::Filler(count, size) if to.is_known() => vec![self.filler(to, (count, size), key)],
+            Payload::Filler(count, size) => (0..count).map(|_| self.filler(to, (1, size), key)).collect(),
+        }
+    }
+
+    /// Returns the commands that make a producer send the records in `payload`. Unlike [`Self::produce`], it always
+    /// puts records with simulator-generated values into one command, even if the producer chooses their partitions.
+    /// Used for producers that send at a fixed interval.
+    pub fn produce_at_once(
+        &mut self,
+        by: NodeId,
+        to: TopicPartition,
+        payload: Payload,
+        key: Option<&str>,
+    ) -> Vec<Command> {
+        match payload {
+            Payload::Filler(count @ 2.., size) if !to.is_known() => {
+                *self.fillers.entry(by).or_default() += count;
+                let first = self.next();
+                self.sent += count - 1;
+                vec![Command::ProduceEach {
+                    first,
+                    topic: to.topic,
+                    records: self.nameless((count, size), key),
+                }]
+            }
+            payload => self.produce(by, to, payload, key),
+        }
+    }
+
+    /// Returns the command that makes the simulated producer `by` send one batch, with one record for each of `values`.
+    fn named(
+        &mut self,
+        by: NodeId,
+        partition: TopicPartition,
+        values: &[String],
+        key: Option<&str>,
+    ) -> Command {
+        self.batches.insert(values[0].clone(), values.to_vec());
+        let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
+        let record = |value: &String| ProducerRecord {
+            key: key.clone(),
+            value: Some(Bytes::copy_from_slice(value.as_bytes())),
+            headers: Vec::new(),
+        };
+        let records = values.iter().map(record).collect();
+        self.send(Named { by, partition, records, values: values.to_vec() })
+    }
+
+    /// Applies a producer's timestamp, key and tombstone settings (`style`) to the records of a send command. A record
+    /// that is resent later keeps its key and its timestamp.
+    #[inline]
+    pub fn apply_style(&mut self, style: Option<StyleId>, command: &mut Command, world: &World) {
+        let Some(style) = style else { return };
+        let (Command::Produce { send, records, .. } | Command::ProduceEach { first: send, records, .. }) =
+            command
+        else {
+            return;
+        };
+        let named = self.named.get_mut(send);
+        self.styles.apply(style, records, named.is_some(), world);
+        if let Some(named) = named {
+            named.records.clone_from(records);
+        }
+    }
+
+    /// Returns the commands that resend the pending records of the producer `by`, oldest first, and the values of those
+    /// records. A record is pending if it was neither acknowledged nor reported as failed. Records with
+    /// simulator-generated values are not resent.
+    pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<Command>) {
+        let is_open = |send: &SendId| ledger.get(*send).is_none_or(|entry| entry.outcome == Outcome::Open);
+        let mine = self.named.iter().filter(|(send, named)| named.by == by && is_open(send));
+        let unanswered: Vec<SendId> = mine.map(|(send, _)| *send).collect();
+        let mut values = Vec::new();
+        let mut commands = Vec::new();
+        for send in unanswered {
+            let named = self.named.remove(&send).expect("the entry was just found in the map");
+            values.extend(named.values.iter().cloned());
+            commands.push(self.send(named));
+        }
+        (values, commands)
+    }
+
+    fn send(&mut self, named: Named) -> Command {
+        let send = self.next();
+        let records = named.records.clone();
+        self.by_name.extend(named.values.iter().map(|value| (value.clone(), send)));
+        let partition = named.partition;
+        self.named.insert(send, named);
+        Command::Produce { send, partition, records }
+    }
+
+    /// Returns the command that makes a producer send records with simulator-generated values. `load` holds the number
+    /// of records and the size of each value in bytes.
+    fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> Command {
+        Command::Produce { send: self.next(), partition, records: self.nameless(load, key) }
+    }
+
+    fn nameless(&mut self, (count, size): (u64, u32), key: Option<&str>) -> Vec<ProducerRecord> {
+        let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
+        if size == 0 {
+            return vec![ProducerRecord { key, value: None, headers: Vec::new() }; count as usize];
+        }
+        // Allocate one buffer for the values of all these generated records. Each value is a slice of that buffer.
+        let size = size as usize;
+        let mut values = vec![b'.'; size * count as usize];
+        for value in values.chunks_exact_mut(size) {
+            self.filler += 1;
+            value[0] = 0;
+            let number = self.filler.to_le_bytes();
+            match value[1..].first_chunk_mut() {
+                Some(place) => *place = number,
+                None => value[1..].copy_from_slice(&number[..size - 1]),
+            }
+        }
+        let values = Bytes::from(values);
+        let record = |start| {
+            let value = Some(values.slice(start..start + size));
+            ProducerRecord { key: key.clone(), value, headers: Vec::new() }
+        };
+        (0..values.len()).step_by(size).map(record).collect()
+    }
+
+    fn next(&mut self) -> SendId {
+        self.sent += 1;
+        SendId(self.sent)
+    }
+
+    /// Handles a result that a client delivers to its application. Stores which records were polled or processed, and
+    /// the result of each transactional call.
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
+        match delivery {
+            Delivery::Polled { partition, batches, from, position, .. } => {
+                for (offset, key, value) in batches.iter().flat_map(keys_and_values) {
+                    if offset >= *from && offset < *position {
+                        self.keys.insert((*partition, offset), key.unwrap_or_else(|| value.clone()));
+                        self.read.insert((value, node));
+                    }
+                }
+            }
+            Delivery::Worked(RecordRange { partition, from, to }) => {
+                for (_, key) in self.keys.range((*partition, *from)..(*partition, *to)) {
+                    *self.done.entry((key.clone(), node)).or_default() += 1;
+                }
+            }
+            Delivery::Transaction { call, result } => self.calls.returned(node, *call, *result),
+            _ => {}
+        }
+    }
+
+    /// Returns, for each producer, the number of records that scenario steps were due to send but that never reached
+    /// the producer. Counts only records with generated values, not records whose values are written in the scenario
+    /// file.
+    pub fn fillers_never_sent(&self, ledger: &Ledger) -> Vec<NeverSent> {
+        let mut missing = self.fillers.clone();
+        for send in ledger.sends().filter(|send| !matches!(send.record, RecordName::Own(_))) {
+            if let Some(records) = missing.get_mut(&send.producer) {
+                *records = records.saturating_sub(send.count as u64);
+            }
+        }
+        let missing = missing.into_iter().filter(|(_, records)| *records > 0);
+        missing.map(|(producer, records)| NeverSent { name: None, records, producer }).collect()
+    }
+
+    /// Looks up a sent batch by the value of its first record, and returns the values of all its records. Returns
+    /// `None` for a batch whose values are not written in the scenario file.
+    pub fn batch_of(&self, first: &str) -> Option<&[String]> {
+        self.batches.get(first).map(Vec::as_slice)
+    }
+
+    /// Returns the outcome of sending the record with this value, or `None` if the record has not been sent.
+    pub fn told(&self, value: &str, ledger: &Ledger) -> Option<Told> {
+        let send = self.by_name.get(value)?;
+        Some(match ledger.get(*send).map(|entry| &entry.outcome) {
+            None | Some(Outcome::Open) => Told::Open,
+            Some(Outcome::Acked(at, _)) => Told::Acked(*at),
+            Some(Outcome::Failed(at, error, _)) => Told::Failed(*at, *error),
+        })
+    }
+
+    /// Returns the records that the scenario should have sent, but that never reached a producer. This happens if the
+    /// producer is down, or if the run ends first. Each entry is the producer's node and the record's value. Records
+    /// with generated values are not included.
+    pub fn never_sent(&self, ledger: &Ledger) -> Vec<(NodeId, &str)> {
+        let missing = self.named.iter().filter(|(send, _)| ledger.get(**send).is_none());
+        missing.flat_map(|(_, named)| named.values.iter().map(|value| (named.by, value.as_str()))).collect()
+    }
+
+    /// Returns whether the record with this value has been read by the consumer `by`, or by any consumer if `by` is
+    /// `None`.
+    pub fn is_read(&self, value: &str, by: Option<NodeId>) -> bool {
+        self.readers(value).any(|node| by.is_none_or(|by| by == node))
+    }
+
+    fn readers(&self, value: &str) -> impl Iterator<Item = NodeId> {
+        let of = |node| (value.to_owned(), NodeId(node));
+        self.read.range(of(0)..=of(u16::MAX)).map(|(_, node)| *node)
+    }
+
+    /// Returns how many times the application of the consumer `by` has processed a record with this key. A record
+    /// without a key is identified by its value.
+    pub fn times_done(&self, key: &str, by: NodeId) -> usize {
+        self.done.get(&(key.to_owned(), by)).copied().unwrap_or_default()
+    }
+
+    /// Describes the outcome of sending the record with this value, and which consumers have read the record.
+    pub fn in_words(&self, value: &str, ledger: &Ledger, nodes: &Nodes, era: &Era) -> String {
+        let send_outcome = match self.told(value, ledger) {
+            None => format!("record {value} has not been produced yet"),
+            Some(Told::Open) => format!("sending record {value} has neither succeeded nor failed yet"),
+            Some(Told::Acked(at)) => {
+                format!("record {value} was acknowledged at {time} ms", time = at.millis())
+            }
+            Some(Told::Failed(at, error)) => format!(
+                "sending record {value} failed at {time} ms with {error}",
+                time = at.millis(),
+                error = error.name(era)
+            ),
+        };
+        let readers: Vec<&str> = self.readers(value).map(|node| nodes.name(node)).collect();
+        match readers.is_empty() {
+            true => send_outcome,
+            false => {
+                format!("{send_outcome}; the record was read by {consumers}", consumers = readers.join(", "))
+            }
+        }
+    }
+}
+
+/// Returns the offset, key and value of each record in a batch, with the key and value as text. Omits records whose
+/// value is not short text, because a scenario file cannot refer to such records.
+pub(super) fn keys_and_values(batch: &RecordBatch) -> Vec<(Offset, Option<String>, String)> {
+    let key = |key: Bytes| (key.first() != Some(&0)).then(|| String::from_utf8_lossy(&key).into_owned());
+    let records = batch.records().map_while(Result::ok);
+    let named = records.filter_map(|record| {
+        let value = record_name::own(record.value.as_ref()?)?.to_owned();
+        Some((record.offset, record.key.and_then(key), value))
+    });
+    named.collect()
+}

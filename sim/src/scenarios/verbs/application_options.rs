@@ -1,0 +1,224 @@
+//! The scenario step `application`, which makes a consumer's application behave as real ones do: records take varying
+//! times, some throw, and a framework decides what is committed.
+
+use super::{Verb, verb};
+use crate::base::nodes::Process;
+use crate::scenarios::check::members::members;
+use crate::scenarios::check::mentions::value;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, Needs, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::strict::{objects, words};
+use crate::scenarios::words::{Many, Span};
+use kafka::consumer::application::{AfterException, ApplicationOptions, Commits};
+use kafka::ids::NodeId;
+use kafka::node::Purpose;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// How often Spring's `DefaultErrorHandler` tries a record.
+const ATTEMPTS: u32 = 10;
+
+/// The argument of `application`. A later step changes only the keys that it has.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct Application {
+    /// The group members whose application changes.
+    pub by: Many<String>,
+    /// The longest processing time of a record. Times are spread evenly from the consumer's `processing` up to this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub processing_up_to: Option<Span>,
+    /// The values of the records whose processing throws an exception.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub throws_on: Option<Many<String>>,
+    /// With the value N, processing throws for every Nth offset of each partition. 0 ends this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub throws_every: Option<u32>,
+    /// How often such a record throws in one process before it succeeds. By default it always throws.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub throws_times: Option<u32>,
+    /// What the application does after a record throws. With any value but `close`, it also polls again after a
+    /// failed rebalance.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after_exception: Option<AfterExceptionWord>,
+    /// With `retry`, how often a record is tried before it is skipped. Default: 10, as in Spring.
+    #[schemars(range(min = 1))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempts: Option<u32>,
+    /// Whether the application commits the offset after its last processed record instead of the consumer's position,
+    /// as Spring does. Requires commits after the work.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commits_last_record: Option<bool>,
+}
+
+/// What an application does after an exception.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", remote = "Self")]
+#[non_exhaustive]
+pub enum AfterExceptionWord {
+    /// The exception ends the poll loop, and the consumer is closed. This is the default.
+    Close,
+    /// The application drops the rest of the polled records, and polls again.
+    PollAgain,
+    /// The application continues with the next record.
+    SkipRecord,
+    /// The application seeks back to the record, and polls it again.
+    Retry,
+}
+
+objects!(Application);
+words!(AfterExceptionWord);
+
+impl Application {
+    fn apply_to(&self, options: &mut ApplicationOptions) {
+        options.longest_processing = self.processing_up_to.map(|span| span.0).or(options.longest_processing);
+        if let Some(Many(values)) = &self.throws_on {
+            options.throws_on = values.iter().map(|value| value.clone().into()).collect();
+        }
+        options.throws_every = self.throws_every.or(options.throws_every).filter(|every| *every > 0);
+        options.throws_times = self.throws_times.or(options.throws_times);
+        options.after_exception = match self.after_exception {
+            None => options.after_exception,
+            Some(AfterExceptionWord::Close) => AfterException::Close,
+            Some(AfterExceptionWord::PollAgain) => AfterException::PollAgain,
+            Some(AfterExceptionWord::SkipRecord) => AfterException::SkipRecord,
+            Some(AfterExceptionWord::Retry) => AfterException::Retry,
+        };
+        options.attempts = self.attempts.or(Some(options.attempts).filter(|it| *it > 0)).unwrap_or(ATTEMPTS);
+        options.commits_last_record = self.commits_last_record.unwrap_or(options.commits_last_record);
+    }
+
+    fn changes(&self) -> Vec<String> {
+        let after = |word| match word {
+            AfterExceptionWord::Close => "closes the consumer after an exception",
+            AfterExceptionWord::PollAgain => "polls again after an exception",
+            AfterExceptionWord::SkipRecord => "skips a record that throws",
+            AfterExceptionWord::Retry => "retries a record that throws",
+        };
+        let commits = |is_last| {
+            if is_last { "commits the offset after its last record" } else { "commits its position" }
+        };
+        let every = |every| match every {
+            0 => "no longer throws an exception for every Nth record".to_owned(),
+            _ => format!("throws an exception for one record in {every}"),
+        };
+        let changes = [
+            self.processing_up_to.map(|span| format!("takes up to {span} for a record")),
+            self.throws_on.as_ref().map(|Many(values)| {
+                format!("throws an exception for {records}", records = values.join(", "))
+            }),
+            self.throws_every.map(every),
+            self.throws_times.map(|times| {
+                format!("processes such a record at attempt {attempt}", attempt = u64::from(times) + 1)
+            }),
+            self.after_exception.map(|word| after(word).to_owned()),
+            self.attempts.map(|attempts| format!("gives up after {attempts} attempts")),
+            self.commits_last_record.map(|is_last| commits(is_last).to_owned()),
+        ];
+        changes.into_iter().flatten().collect()
+    }
+
+    /// Says why the step cannot work for the application on a node.
+    fn conflict(&self, node: NodeId, run: &Runner<'_>) -> Option<&'static str> {
+        let (does, options) = (run.applications.does(node), run.options_of(node));
+        let throws = !options.throws_on.is_empty() || options.throws_every.is_some();
+        let commits_after = matches!(does.commits, Commits::AfterWork | Commits::AfterWorkAsync);
+        [
+            (
+                throws && does.threads > 0,
+                "Trial cannot inject processing exceptions into an application with `threads`",
+            ),
+            (
+                throws && run.has_transactional_transform(node),
+                "Trial cannot inject processing exceptions into a transactional `transform`",
+            ),
+            (
+                options.commits_last_record && !commits_after,
+                "`commits_last_record` requires `\"commits\": \"after-work\"`",
+            ),
+            (
+                self.processing_up_to.is_some_and(|span| span.0 < does.per_record),
+                "the longest processing time (`processing_up_to`) is below the shortest (the consumer's `processing`)",
+            ),
+            (
+                self.attempts.is_some() && options.after_exception != AfterException::Retry,
+                "`attempts` requires `\"after_exception\": \"retry\"`",
+            ),
+            (self.throws_times.is_some() && !throws, "`throws_times` requires `throws_on` or `throws_every`"),
+        ]
+        .into_iter()
+        .find_map(|(applies, why)| applies.then_some(why))
+    }
+}
+
+impl Runner<'_> {
+    /// Returns the options of the application of a consumer.
+    pub(in crate::scenarios) fn options_of(&self, consumer: NodeId) -> &ApplicationOptions {
+        match &*self.world.nodes.slot(consumer).process {
+            Process::Consumer(consumer) => consumer.application_options(),
+            _ => unreachable!("validation has checked that the node is a consumer"),
+        }
+    }
+
+    /// Changes the options of the application of a consumer. It keeps them through restarts.
+    pub(in crate::scenarios) fn change_options(
+        &mut self,
+        consumer: NodeId,
+        change: impl FnOnce(&mut ApplicationOptions),
+    ) {
+        let mut options = self.options_of(consumer).clone();
+        change(&mut options);
+        self.world.configure(consumer, |process| {
+            if let Process::Consumer(consumer) = process {
+                consumer.set_application_options(options.clone());
+            }
+        });
+    }
+}
+
+impl Verb<Application> for verb::Application {
+    fn check(application: &Application, names: &Names, path: &Path) -> Result<(), Found> {
+        members(names, &application.by, &path.key("by"))?;
+        if application.changes().is_empty() {
+            let problem = Problem::new("this step changes nothing");
+            let help = "add a key such as `processing_up_to`, `throws_on`, `after_exception` or `commits_last_record`";
+            return Err((path.clone(), problem.help(help)));
+        }
+        if application.attempts == Some(0) {
+            return Err((path.key("attempts"), Problem::new("`attempts` must be at least 1")));
+        }
+        let mut values = application.throws_on.iter().flat_map(|Many(values)| values).enumerate();
+        values.try_for_each(|(index, name)| value(names, name, &path.key("throws_on").index(index)))
+    }
+
+    fn act(application: &Application, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let nodes = run.running(&application.by.0, &at.argument)?;
+        let each = if nodes.len() == 1 { "" } else { "each of " };
+        run.heading(&format!(
+            "{each}{consumers} now {new_behaviour}",
+            consumers = application.by.0.join(", "),
+            new_behaviour = application.changes().join(", ")
+        ));
+        for node in nodes {
+            // No process has the life 0, so this value is used for nothing else.
+            let seed = run.world.kernel.scheduler.entropy.of_node(node, 0, Purpose::Identifier, 0);
+            run.change_options(node, |options| {
+                application.apply_to(options);
+                options.seed = seed;
+            });
+            if let Some(why) = application.conflict(node, run) {
+                return Err(Stop::Bad((at.argument.clone(), Problem::new(why))));
+            }
+            run.process(node, run.applications.does(node));
+        }
+        Ok(())
+    }
+
+    fn needs(application: &Application, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        let nodes = application.by.0.iter().filter_map(|name| run.world.nodes.find(name));
+        // `after_exception` also acts on an exception of `poll`, which needs no record.
+        Some(if application.after_exception.is_some() { Needs::Time } else { Needs::Input(nodes.collect()) })
+    }
+}

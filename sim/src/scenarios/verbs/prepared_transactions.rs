@@ -1,0 +1,86 @@
+//! The scenario steps that commit a transaction from another process than the one that wrote it, as Flink does.
+
+use super::transactions::{in_transaction, transactional};
+use super::{Verb, verb};
+use crate::base::nodes::Process;
+use crate::scenarios::check::effects::EffectContext;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, Needs, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use kafka::command::{Command, TransactionCall, TransactionCommand};
+use kafka::ids::NodeId;
+use kafka::producer::Producer;
+use kafka::time::Micros;
+
+/// How long `prepare_transaction` waits for the producer's records.
+const FLUSH_TIMEOUT: Micros = Micros(180_000_000);
+
+fn producer<'a>(run: &'a Runner<'_>, node: NodeId) -> &'a Producer {
+    match &*run.world.nodes.slot(node).process {
+        Process::Producer(producer) => producer,
+        _ => unreachable!("validation has checked that the node is a producer"),
+    }
+}
+
+impl Verb<String> for verb::PrepareTransaction {
+    fn check(name: &String, names: &Names, path: &Path) -> Result<(), Found> {
+        transactional(names, name, path)
+    }
+
+    fn effect(name: &String, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        in_transaction(whole, name, path)
+    }
+
+    fn needs_time(_: &String) -> bool {
+        false
+    }
+
+    fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let node = run.running(std::slice::from_ref(name), &at.argument)?[0];
+        run.heading(&format!("{name} flushes, and stores its producer id and epoch in a checkpoint"));
+        // The producer first handles the records that earlier steps have given it.
+        run.advance(run.world.now() + Micros(1_000), at.step, &|_| false)?;
+        let flushed = |run: &Runner<'_>| producer(run, node).flushed_transaction();
+        let what = format!("{name} has an open transaction whose records are all acknowledged");
+        run.check_until((&what, FLUSH_TIMEOUT), at, &|run| flushed(run).is_some())?;
+        let prepared = flushed(run).zip(run.world.checks.ledger.transactions.current_of(node));
+        let id = producer(run, node).transactional_id();
+        run.applications.prepared.extend(id.zip(prepared));
+        Ok(())
+    }
+}
+
+impl Verb<String> for verb::CommitPrepared {
+    fn check(name: &String, names: &Names, path: &Path) -> Result<(), Found> {
+        transactional(names, name, path)
+    }
+
+    fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let node = run.running(std::slice::from_ref(name), &at.argument)?[0];
+        let refuse =
+            |what: String, help: &str| Err(Stop::Bad((at.argument.clone(), Problem::new(what).help(help))));
+        let id = producer(run, node).transactional_id();
+        let Some(&(identity, number)) = id.and_then(|id| run.applications.prepared.get(&id)) else {
+            let what = format!("no transaction is prepared with the `transactional.id` of {name}");
+            return refuse(what, "add a `prepare_transaction` step before this one");
+        };
+        let Process::Producer(new) = run.world.process_mut(node) else {
+            unreachable!("the node is a producer")
+        };
+        if !new.resume_transaction(identity) {
+            let what = format!("{name} has already called `initTransactions`");
+            return refuse(what, "`kill` and `restart` it first, or use another producer with the same id");
+        }
+        run.heading(&format!("{name} resumes the prepared transaction, and calls commitTransaction"));
+        run.applications.resumed.insert(node);
+        run.world.checks.ledger.transactions.resume(node, number);
+        run.sends.calls.made(node, TransactionCall::Commit);
+        run.world.command(node, Command::Transaction(TransactionCommand::Commit));
+        Ok(())
+    }
+
+    fn needs(name: &String, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        run.world.nodes.find(name).map(Needs::Process)
+    }
+}

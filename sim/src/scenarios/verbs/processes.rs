@@ -1,0 +1,203 @@
+//! The scenario steps that kill, shut down, pause, restart and fence processes.
+
+use super::{Verb, verb};
+use crate::base::nodes::Status;
+use crate::scenarios::check::mentions::{NodeKinds, role};
+use crate::scenarios::check::worlds::{Cluster, needs_zookeeper};
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::words::Role;
+use kafka::command::Command;
+use kafka::ids::NodeId;
+
+const RUNS: &[Status] = &[Status::Up, Status::Paused];
+
+impl Verb<Role> for verb::Kill {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Processes, path)
+    }
+
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+        run.who(whom).into_iter().for_each(|node| earlier.stops(node, run.world.now(), true));
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.process_in(whom, RUNS, &at.argument)?;
+        run.heading(&format!("kill {node_name}"));
+        run.world.kill(node);
+        Ok(())
+    }
+}
+
+impl Verb<Role> for verb::Restart {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Processes, path)
+    }
+
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+        run.who(whom).into_iter().for_each(|node| earlier.goes_on(node, run.world.now()));
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.process_in(whom, &[Status::Down], &at.argument)?;
+        run.heading(&format!("restart {node_name}"));
+        run.start_again(node);
+        Ok(())
+    }
+}
+
+impl Runner<'_> {
+    /// Starts a process that is down, and its application.
+    pub(super) fn start_again(&mut self, node: NodeId) {
+        self.applications.resumed.remove(&node);
+        self.supervise_restart(node);
+        self.world.restart(node);
+        self.subscribe_again(node);
+    }
+}
+
+impl Verb<Role> for verb::Pause {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Nodes, path)
+    }
+
+    fn exists(whom: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        match whom {
+            Role::Node(name) if name == "zookeeper" => {
+                needs_zookeeper(cluster, "pause the KRaft controller instead: {\"pause\": \"controller\"}")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+        run.who(whom).into_iter().for_each(|node| earlier.stops(node, run.world.now(), false));
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.process_in(whom, &[Status::Up], &at.argument)?;
+        run.heading(&format!("pause {node_name}"));
+        run.world.pause(node);
+        Ok(())
+    }
+
+    fn needs(whom: &Role, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        run.who(whom).map(Needs::Standstill)
+    }
+}
+
+impl Verb<Role> for verb::Resume {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Nodes, path)
+    }
+
+    fn needs_time(_: &Role) -> bool {
+        false
+    }
+
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+        let Some(node) = run.who(whom) else { return };
+        earlier.goes_on(node, run.world.now());
+        run.undo(earlier, "pause", Some(node));
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.process_in(whom, &[Status::Paused], &at.argument)?;
+        run.heading(&format!("resume {node_name}"));
+        run.world.resume(node);
+        Ok(())
+    }
+}
+
+impl Verb<Role> for verb::Shutdown {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Controllers, path).map_err(|(path, problem)| match whom {
+            Role::Node(name) if names.clients.iter().any(|client| client.name == *name) => {
+                (path, problem.help("`close` stops a client cleanly, and `kill` stops it at once"))
+            }
+            _ => (path, problem),
+        })
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.process_in(whom, RUNS, &at.argument)?;
+        run.heading(&format!("shut down {node_name} cleanly"));
+        run.world.command(node, Command::ShutDown);
+        Ok(())
+    }
+
+    fn needs(whom: &Role, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        run.who(whom).map(Needs::Process)
+    }
+}
+
+/// Returns a message that explains why a `fence` step would have no effect: the broker is down and its session has
+/// already expired. Returns `None` for any other broker.
+fn has_no_session(target: &Role, run: &Runner<'_>) -> Option<String> {
+    let node = run.who(target)?;
+    let is_known = run.look().broker_id(node).is_some_and(|broker| run.look().is_registered(broker));
+    let is_down = run.world.nodes.slot(node).status == Status::Down;
+    (is_down && !is_known).then(|| format!("{target} is down and its broker session has already expired"))
+}
+
+impl Verb<Role> for verb::Fence {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Brokers, path)
+    }
+
+    fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
+        let nodes = &run.world.nodes;
+        if !nodes.has_zookeeper() && nodes.active_controller().is_none() {
+            return Some("there is no active controller to fence the broker at this point".to_owned());
+        }
+        if let Some(node) =
+            run.who(whom).filter(|node| nodes.broker_nodes().all(|(_, broker)| broker != *node))
+        {
+            return Some(format!(
+                "{node_name} is not a broker, and only brokers can be fenced",
+                node_name = nodes.name(node)
+            ));
+        }
+        has_no_session(whom, run)
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.find(whom, &at.argument)?;
+        run.heading(&format!("fence {node_name}: the controller treats it as dead"));
+        let nodes = &run.world.nodes;
+        let by = match nodes.has_zookeeper() {
+            true => Some(NodeId::ZOOKEEPER),
+            false => nodes.active_controller().map(|(controller, _)| controller),
+        };
+        let Some(by) = by else {
+            let problem =
+                Problem::new("cannot fence the broker: there is no active controller at this point");
+            return Err(Stop::Bad((at.argument.clone(), problem)));
+        };
+        run.world.command(by, Command::ExpireSession(node));
+        Ok(())
+    }
+}
+
+impl Verb<Role> for verb::ExpireSession {
+    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
+        role(names, whom, NodeKinds::Brokers, path)
+    }
+
+    fn exists(_: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        needs_zookeeper(cluster, "use `fence`, which works with both ZooKeeper and KRaft")
+    }
+
+    fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
+        has_no_session(whom, run)
+    }
+
+    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.find(whom, &at.argument)?;
+        run.heading(&format!("expire the ZooKeeper session of {node_name}"));
+        run.world.command(NodeId::ZOOKEEPER, Command::ExpireSession(node));
+        Ok(())
+    }
+}

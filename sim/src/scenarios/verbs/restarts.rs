@@ -1,0 +1,339 @@
+//! The scenario steps that restart nodes with another release or other settings, one node or all in turn.
+
+use super::{Verb, verb};
+use crate::base::nodes::Status;
+use crate::scenarios::check::deployments::{Change, Refused, Start};
+use crate::scenarios::check::members::member;
+use crate::scenarios::check::mentions::{NodeKinds, role};
+use crate::scenarios::check::settings::SettingsCheck;
+use crate::scenarios::eras::has_quorum;
+use crate::scenarios::names::Names;
+use crate::scenarios::plan::plan;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::strict::objects;
+use crate::scenarios::words::{Role, Setting, Span, Table};
+use kafka::command::MemberCommand;
+use kafka::consumer::application::Doing;
+use kafka::group::metadata::GroupState;
+use kafka::ids::{NodeId, Offset};
+use kafka::node::ExitReason;
+use kafka::time::{Micros, Time};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// How long a node is down by default, which stands for the start of its JVM.
+const DOWN_FOR: Micros = Micros(5_000_000);
+/// How long a rolling restart waits by default for one node to stop or to catch up.
+const WITHIN: Micros = Micros(600_000_000);
+/// How often an operator's tool checks whether it can continue.
+const CHECK_INTERVAL: Micros = Micros(500_000);
+
+/// The argument of the scenario step `restart_with`, which starts a node with another release or other settings.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct RestartWith {
+    /// The broker, controller or client, or a rack or a list of them.
+    pub node: Role,
+    /// The Kafka release that the node runs from now on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
+    /// The settings that change. `null` restores the default.
+    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    pub settings: Table<Option<Setting>>,
+}
+
+/// The argument of the scenario step `rolling_restart`, which restarts nodes one at a time.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct RollingRestart {
+    /// `brokers`, `controllers`, `consumers` (all group members), a rack, or a list of nodes.
+    pub of: Role,
+    /// How long each node is down. Default: 5 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub down_for: Option<Span>,
+    /// A fixed time from one node's start until the next node is stopped. By default the step waits until a broker is
+    /// in all its ISRs, a controller has caught up, or a consumer's group is stable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait: Option<Span>,
+    /// How long one node may take to stop or to catch up. After that, the step fails. Default: 10 minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub within: Option<Span>,
+    /// The Kafka release that the nodes run from now on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
+    /// The settings that change. `null` restores the default.
+    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    pub settings: Table<Option<Setting>>,
+}
+
+objects!(RestartWith, RollingRestart);
+
+/// Rejects a new release in `trial serve`, whose ports answer as one release.
+pub(super) fn check_served(change: Change<'_>, names: &Names, path: &Path) -> Result<(), Found> {
+    match names.has_real_clients && (change.release.is_some() || change.is_new) {
+        true => {
+            Err((path.clone(), Problem::new("`trial serve` cannot add a broker or change a node's release")))
+        }
+        false => Ok(()),
+    }
+}
+
+/// Checks a change for each of the nodes. A role such as `controller` is checked as if it were the first broker.
+fn check_change(
+    nodes: &[Role],
+    change: Change<'_>,
+    check: &mut SettingsCheck<'_>,
+    path: &Path,
+) -> Result<(), Found> {
+    let start = check.start;
+    for node in nodes.iter().filter(|_| !change.is_empty()) {
+        match node {
+            Role::Node(name) if name.starts_with("controller-") && !has_quorum(start.scenario, start.era) => {
+            }
+            Role::Node(name) => check.deployment(name, change, path)?,
+            _ => check.deployment(&start.names.brokers[0].name, change, path)?,
+        }
+    }
+    Ok(())
+}
+
+impl Runner<'_> {
+    /// Gives a node that is down another release or other settings.
+    pub(super) fn deploy(&mut self, node: NodeId, change: Change<'_>, path: &Path) -> Result<(), Stop> {
+        if change.is_empty() {
+            return Ok(());
+        }
+        let (scenario, name) = (self.ready.scenario(), self.world.nodes.name(node));
+        let start = Start { scenario, names: &self.ready.names, era: self.era };
+        let deployed =
+            self.deployments.apply(start, name, change, path).map_err(|refused| match refused {
+                Refused::Setting(_, era, error) => {
+                    let what =
+                        format!("{name} cannot start: Kafka {era} rejects its setting `{}`", error.name);
+                    Stop::Bad((path.clone(), Problem::new(what)))
+                }
+                Refused::Other(found) => Stop::Bad(found),
+            })?;
+        let mut spec = plan(self.ready, self.era).spec;
+        let own = &mut spec.nodes[usize::from(node.0)];
+        (own.era, own.kind) = (deployed.era, deployed.kind);
+        self.world.deploy(node, &spec, &scenario.in_force);
+        Ok(())
+    }
+
+    fn restart_with(&mut self, node: NodeId, change: Change<'_>, path: &Path) -> Result<(), Stop> {
+        self.must_be(node, &[Status::Down], path)?;
+        self.heading(&format!("restart {}{}", self.world.nodes.name(node), change.in_words()));
+        self.deploy(node, change, path)?;
+        self.start_again(node);
+        Ok(())
+    }
+
+    /// Checks `is_done` regularly until it holds. Fails after the time `within`, with a message that ends with `what`.
+    pub(super) fn check_until(
+        &mut self,
+        (what, within): (&str, Micros),
+        at: &At<'_>,
+        is_done: &dyn Fn(&Runner<'_>) -> bool,
+    ) -> Result<(), Stop> {
+        let deadline: Time = self.world.now() + within;
+        while !is_done(self) {
+            if self.world.now() >= deadline {
+                let what = format!("`{}` waited {} without success until {what}", at.verb, Span(within));
+                return Err(self.unmet(what, &[], at.step));
+            }
+            self.advance(deadline.min(self.world.now() + CHECK_INTERVAL), at.step, &|_| false)?;
+        }
+        Ok(())
+    }
+}
+
+impl RestartWith {
+    fn change(&self) -> Change<'_> {
+        Change { release: self.release.as_deref(), settings: &self.settings, is_new: false }
+    }
+}
+
+impl Verb<RestartWith> for verb::RestartWith {
+    fn check(restart: &RestartWith, names: &Names, path: &Path) -> Result<(), Found> {
+        if restart.change().is_empty() {
+            let problem = Problem::new("this step changes nothing: it needs the key `release` or `settings`");
+            return Err((path.clone(), problem.help("to start a node as it was, use `restart`")));
+        }
+        check_served(restart.change(), names, path)?;
+        role(names, &restart.node, NodeKinds::Processes, &path.key("node"))
+    }
+
+    fn settings(restart: &RestartWith, check: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
+        let nodes =
+            check.start.names.each_node(&restart.node).map_err(|problem| (path.key("node"), problem))?;
+        check_change(&nodes, restart.change(), check, path)
+    }
+
+    fn ends(restart: &RestartWith, run: &Runner<'_>, earlier: &mut InVain) {
+        verb::Restart::ends(&restart.node, run, earlier);
+    }
+
+    fn act(restart: &RestartWith, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, _) = run.find(&restart.node, &at.argument.key("node"))?;
+        run.restart_with(node, restart.change(), &at.argument)
+    }
+}
+
+impl RollingRestart {
+    fn change(&self) -> Change<'_> {
+        Change { release: self.release.as_deref(), settings: &self.settings, is_new: false }
+    }
+
+    /// Returns the nodes that `of` can mean, if it is a word for all nodes of one kind.
+    fn all_of_a_kind(&self, names: &Names) -> Option<Vec<Role>> {
+        let in_group = names.clients.iter().filter(|client| client.spec.settings.get("group.id").is_some());
+        let all: Vec<&String> = match self.of.to_string().as_str() {
+            "brokers" => names.all_brokers().map(|broker| &broker.name).collect(),
+            "controllers" => names.controllers.iter().collect(),
+            "consumers" => in_group.map(|client| &client.name).collect(),
+            _ => return None,
+        };
+        Some(all.into_iter().cloned().map(Role::Node).collect())
+    }
+
+    /// Returns the nodes to restart. A word such as `brokers` means only those that are running.
+    fn nodes(&self, run: &Runner<'_>, path: &Path) -> Result<Vec<NodeId>, Stop> {
+        let Some(all) = self.all_of_a_kind(&run.ready.names) else {
+            let each = run.each_node(&self.of).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
+            return each.iter().map(|role| Ok(run.process_in(role, &[Status::Up], path)?.0)).collect();
+        };
+        let is_active = |node: &NodeId| {
+            let is_client = run.ready.names.client(run.world.nodes.name(*node)).is_some();
+            run.look().runs(*node) && (!is_client || run.applications.subscribed.contains_key(node))
+        };
+        Ok(all.iter().filter_map(|role| run.who(role)).filter(is_active).collect())
+    }
+
+    fn stop(&self, node: NodeId, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let name = run.world.nodes.name(node).to_owned();
+        let (stopped, within) = (format!("{name} has stopped"), self.within.map_or(WITHIN, |span| span.0));
+        if run.ready.names.client(&name).is_none() {
+            verb::Shutdown::act(&Role::Node(name), run, at)?;
+            return run.check_until((&stopped, within), at, &|run| !run.look().runs(node));
+        }
+        run.heading(&format!("stop {name} cleanly: it finishes its records, and closes the consumer"));
+        run.applications.away.insert(node);
+        run.tell(node, MemberCommand::Poll(false));
+        run.check_until((&stopped, within), at, &|run| {
+            let application = run.world.nodes.member(node).map(|member| &member.application);
+            let is_idle = application.is_none_or(|it| {
+                it.doing == Doing::Nothing && it.next_done_at() == Time::NEVER && !it.awaits_flush()
+            });
+            is_idle && !run.is_in_transaction(node)
+        })?;
+        run.tell(node, MemberCommand::Close);
+        run.check_until((&stopped, within), at, &|run| {
+            run.world.nodes.member(node).is_none_or(|it| it.is_closed())
+        })?;
+        run.world.end(node, Some(ExitReason::ShutDown));
+        Ok(())
+    }
+
+    fn wait_for(&self, node: NodeId, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        if let Some(Span(wait)) = self.wait {
+            return run.advance(run.world.now() + wait, at.step, &|_| false).map(drop);
+        }
+        let nodes = &run.world.nodes;
+        let committed = nodes.agreed.as_ref().map_or(Offset::ZERO, |agreed| agreed.committed_to());
+        let name = nodes.name(node).to_owned();
+        let within = self.within.map_or(WITHIN, |span| span.0);
+        let is_over = |run: &Runner<'_>| !run.look().runs(node) || has_caught_up(node, committed, run);
+        run.check_until((&format!("{name} has caught up"), within), at, &is_over)?;
+        match run.look().runs(node) {
+            true => Ok(()),
+            false => Err(run.unmet(
+                format!("the rolling restart cannot continue, because {name} has exited"),
+                &[],
+                at.step,
+            )),
+        }
+    }
+}
+
+/// Returns whether a restarted node does its work again. A controller must have the metadata up to `committed`.
+fn has_caught_up(node: NodeId, committed: Offset, run: &Runner<'_>) -> bool {
+    let (nodes, look) = (&run.world.nodes, run.look());
+    if run.ready.names.client(nodes.name(node)).is_some() {
+        return nodes.member(node).is_some_and(|member| {
+            let group = look.group(member.membership.group());
+            member.membership.is_settled()
+                && group.is_some_and(|(_, group)| group.state == GroupState::Stable)
+        });
+    }
+    let has_metadata = nodes.quorum_controller(node).is_none_or(|(controller, _)| {
+        nodes.active_controller().is_some() && controller.committed_to() >= committed
+    });
+    let is_in_sync = nodes.broker(node).is_none_or(|broker| {
+        let (id, mut partitions) = (broker.id(), nodes.control_plane().partitions().into_iter());
+        let is_in_isr = |partition| look.state(partition).is_some_and(|(state, _)| state.isr.contains(&id));
+        broker.is_serving()
+            && look.is_registered(id)
+            && partitions.all(|partition| !look.assigned(partition).contains(&id) || is_in_isr(partition))
+    });
+    has_metadata && is_in_sync
+}
+
+impl Verb<RollingRestart> for verb::RollingRestart {
+    fn check(roll: &RollingRestart, names: &Names, path: &Path) -> Result<(), Found> {
+        check_served(roll.change(), names, path)?;
+        if roll.all_of_a_kind(names).is_some() {
+            return Ok(());
+        }
+        let path = path.key("of");
+        let each = names.each_node(&roll.of).map_err(|problem| (path.clone(), problem))?;
+        each.iter().try_for_each(|node| match node {
+            Role::Node(name) if names.client(name).is_some() => member(names, name, &path),
+            _ => role(names, node, NodeKinds::Controllers, &path).map_err(|(path, problem)| {
+                (path, problem.help("`of` can also be `brokers`, `controllers` or `consumers`"))
+            }),
+        })
+    }
+
+    fn settings(roll: &RollingRestart, check: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
+        let names = check.start.names;
+        let nodes = roll.all_of_a_kind(names).map_or_else(|| names.each_node(&roll.of), Ok);
+        check_change(&nodes.map_err(|problem| (path.key("of"), problem))?, roll.change(), check, path)
+    }
+
+    fn needs_time(_: &RollingRestart) -> bool {
+        false
+    }
+
+    fn idle(roll: &RollingRestart, run: &Runner<'_>) -> Option<String> {
+        let is_empty = roll.nodes(run, &Path::default()).is_ok_and(|nodes| nodes.is_empty());
+        is_empty.then(|| match roll.of.to_string().as_str() {
+            "controllers" => "the cluster has no separate controller that is running".to_owned(),
+            "consumers" => "no consumer that is running has a subscription".to_owned(),
+            _ => "no broker is running".to_owned(),
+        })
+    }
+
+    fn act(roll: &RollingRestart, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let mut left = roll.nodes(run, &at.argument.key("of"))?;
+        while !left.is_empty() {
+            let controller = run.who(&Role::Controller);
+            let node = left.remove(left.iter().position(|node| Some(*node) != controller).unwrap_or(0));
+            roll.stop(node, run, at)?;
+            run.advance(run.world.now() + roll.down_for.map_or(DOWN_FOR, |span| span.0), at.step, &|_| {
+                false
+            })?;
+            run.restart_with(node, roll.change(), &at.argument)?;
+            roll.wait_for(node, run, at)?;
+        }
+        Ok(())
+    }
+
+    fn needs(_: &RollingRestart, _: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        None
+    }
+}

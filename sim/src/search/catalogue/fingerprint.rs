@@ -1,0 +1,51 @@
+//! Detects whether the bug catalogue's stored results of random test runs are outdated. The results are stored with a
+//! hash, called the fingerprint. It covers the scenario generator, the simulator's behaviour, and the modelled
+//! differences between Kafka releases.
+//!
+//! The list of known Kafka bugs is not hashed. A new entry in that list can only explain failing runs that had no known
+//! cause. [`super::work::try_again`] repeats those runs anyway.
+
+use super::category::Wing;
+use super::work::question;
+use kafka::era::Release;
+use kafka::rules::{RuleInfo, Rules};
+use xxhash_rust::xxh3::Xxh3;
+
+/// How many sample tests are run for each fault profile (a set of faults to inject) to detect changes to the simulator.
+/// If the hash of their outcomes changes, the bug catalogue's stored results are outdated.
+const TRIALS: u64 = 1;
+
+/// Returns a hash that changes when the stored results of random tests for a Kafka release become outdated. The hash
+/// covers the modelled differences between Kafka releases. It also covers one sample test run for each fault profile.
+pub fn fingerprint(wing: Wing, release: Release) -> String {
+    let mut hash = Xxh3::new();
+    for profile in wing.profiles() {
+        let question = question(release, *profile);
+        for seed in 1..=TRIALS {
+            let (drawn, _) = question.plan(seed);
+            let outcome = question.trial(seed);
+            hash.update(&crate::search::explore::plan::hash(&drawn.scenario).to_le_bytes());
+            hash.update(&outcome.hash.to_le_bytes());
+            outcome.fails_by.iter().for_each(|name| hash.update(name.as_bytes()));
+        }
+    }
+    // Leave a Kafka behaviour out of the hash if it is the same in all releases. Such a behaviour does not affect which
+    // bug is identified as the cause of a failing test run.
+    let differs = |rule: &RuleInfo| rule.values.iter().filter(|value| !value.ranges.is_empty()).count() > 1;
+    let asked = Rules::list().into_iter().filter(|rule| differs(rule) && wing.can_ask(rule));
+    let rules: Vec<&str> = asked.map(|rule| rule.name).collect();
+    for release in wing.releases() {
+        // Choose which of the release's behaviours go into the hash. Tests for client bugs depend on both clients and
+        // brokers, so include the behaviours of both. For the other bug categories, include only the behaviours that
+        // belong to the category.
+        let asked = match wing {
+            Wing::Replication | Wing::Quorum | Wing::Transactions => wing.asked(release),
+            Wing::Clients => Rules::of(release).values(),
+        };
+        for (rule, value) in asked.into_iter().filter(|(rule, _)| rules.contains(rule)) {
+            hash.update(rule.as_bytes());
+            hash.update(value.as_bytes());
+        }
+    }
+    format!("{:016x}", hash.digest())
+}

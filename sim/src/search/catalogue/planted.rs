@@ -1,0 +1,85 @@
+//! Bugs that are deliberately added to the simulated Kafka ("planted"), to test that Trial's correctness checks detect
+//! them. No real Kafka release has these bugs.
+//!
+//! A bug is turned on by setting the simulator switch `planted` or `planted-in-quorum` to the bug's name. Each bug
+//! belongs to a category, such as replication. Random test runs look for the bug in the newest Kafka release that is
+//! tested for that category. The bug counts as found when a run has a failure that the same run without the bug does
+//! not have.
+
+use super::category::Wing;
+use super::work::{Place, question};
+use crate::search::explore::line::Line;
+use crate::search::explore::trial::Question;
+use kafka::era::Release;
+use kafka::rules::{RuleValue, Rules};
+
+/// The names of the simulator switches that deliberately add a bug to the simulated Kafka. Each name is paired with the
+/// bug category, such as replication, whose random tests should detect the added bugs.
+const RULES: [(&str, Wing); 2] = [("planted", Wing::Replication), ("planted-in-quorum", Wing::Quorum)];
+
+/// A bug that is deliberately added to the simulated Kafka to test the checkers.
+#[derive(Copy, Clone, Debug)]
+pub struct Planted {
+    /// The name of the simulator switch that turns the deliberately added bug on, such as `planted`.
+    pub rule: &'static str,
+    /// The bug category (such as replication) whose random test runs look for this deliberately added bug.
+    pub wing: Wing,
+    /// The setting of the simulator switch that turns this deliberately added bug on. The setting's name is the bug's
+    /// name.
+    pub value: RuleValue,
+}
+
+/// Returns all settings of the simulator switches that deliberately add a bug to the simulated Kafka: one setting for
+/// each bug, and each switch's "no bug" setting.
+fn all() -> impl Iterator<Item = Planted> {
+    let rules = Rules::list();
+    RULES.into_iter().flat_map(move |(rule, wing)| {
+        let info = rules.iter().find(|info| info.name == rule).expect("a rule with this name exists");
+        let planted = |value: &RuleValue| Planted { rule, wing, value: *value };
+        info.values.iter().map(planted).collect::<Vec<_>>()
+    })
+}
+
+/// Returns all bugs that can be deliberately added to the simulated Kafka to test the checkers.
+pub fn mutations() -> Vec<Planted> {
+    all().filter(|planted| planted.value.ranges.is_empty()).collect()
+}
+
+/// Returns the category (such as replication) of a bug that was deliberately added to the simulated Kafka. Each
+/// category has its own random tests, which are used to look for the bug.
+pub fn wing_of(mutation: &str) -> Wing {
+    all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
+}
+
+/// Runs one random test with a bug deliberately added to the simulated Kafka. Returns the `trial replay` command line
+/// and the failures that occur only with the bug. Returns `None` if there are no such failures.
+pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
+    let Planted { rule, wing, .. } = all().find(|planted| planted.value.name == mutation)?;
+    let place = Place::of(wing, trial);
+    let sound = question(release, wing.profiles()[place.profile]);
+    let mut era = sound.era.clone();
+    era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
+    let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };
+    let outcome = mutated.trial(place.seed());
+    let failure = outcome.failure?;
+    let before = sound.trial(place.seed()).fails_by;
+    let fresh: Vec<&'static str> =
+        outcome.fails_by.into_iter().filter(|name| !before.contains(name)).collect();
+    (!fresh.is_empty()).then_some((failure.line, fresh))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn planted_bugs_have_unique_names() {
+        let all = mutations();
+        for wing in [Wing::Replication, Wing::Quorum] {
+            assert!(all.iter().filter(|planted| planted.wing == wing).count() > 10);
+        }
+        for planted in &all {
+            assert_eq!(wing_of(planted.value.name), planted.wing, "{}", planted.value.name);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Coverage of random test runs: what occurred in the runs, and what never did. Four things are counted:
+//!
+//! - protocol events that nodes report (`Note`);
+//! - Kafka behaviours that differ between releases;
+//! - kinds of injected faults;
+//! - changes of a partition's leader or ISR state.
+
+use super::profile::FaultKind;
+use super::trial::Question;
+use crate::scenarios::validate::note_names;
+use crate::simulation::World;
+use kafka::ids::BrokerId;
+use kafka::note::Decided;
+use kafka::partition_map::PartitionMap;
+use kafka::zookeeper::znode::PartitionState;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A coarse classification of a partition's state in the cluster metadata: whether it has a leader, and how complete
+/// its ISR is.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize)]
+pub enum Standing {
+    /// The partition has a leader, and every replica is in the ISR.
+    Whole,
+    /// The partition has a leader, and the ISR has several replicas but not all.
+    Shrunk,
+    /// The leader is the only replica in the ISR.
+    Alone,
+    /// The partition has no leader.
+    Leaderless,
+}
+
+impl Standing {
+    /// All four leader and ISR states that a partition can be in.
+    pub const ALL: [Standing; 4] = [Standing::Whole, Standing::Shrunk, Standing::Alone, Standing::Leaderless];
+
+    fn of(state: &PartitionState, replicas: usize) -> Standing {
+        match state.isr.len() {
+            _ if state.leader == BrokerId::NONE => Standing::Leaderless,
+            members if members >= replicas => Standing::Whole,
+            1 => Standing::Alone,
+            _ => Standing::Shrunk,
+        }
+    }
+
+    /// Returns the word for this leader and ISR state (such as "leaderless") in coverage reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Standing::Whole => "whole",
+            Standing::Shrunk => "shrunk",
+            Standing::Alone => "alone",
+            Standing::Leaderless => "leaderless",
+        }
+    }
+}
+
+/// A partition state transition: the old state, the new state, and whether the leader changed.
+pub type Move = (Standing, Standing, bool);
+
+/// Counts partition state transitions during one test run.
+#[derive(Clone, Default)]
+pub struct Moves {
+    version: u64,
+    stands: PartitionMap<(Standing, BrokerId)>,
+    /// How often each change of a partition's leader or ISR state occurred in the test run. An example is the change
+    /// from a full to a shrunk ISR.
+    pub seen: BTreeMap<Move, u64>,
+}
+
+impl Moves {
+    /// Counts the changes of partition leaders and ISR states since the previous call. Call this after each simulation
+    /// event.
+    #[inline]
+    pub fn look(&mut self, world: &World) {
+        let agreed = world.nodes.control_plane();
+        let version = agreed.partition_states_version();
+        if version != self.version {
+            self.version = version;
+            self.compare(world);
+        }
+    }
+
+    fn compare(&mut self, world: &World) {
+        let agreed = world.nodes.control_plane();
+        for partition in agreed.partitions() {
+            let Some((state, _)) = agreed.partition_state(partition) else { continue };
+            let is = (Standing::of(state, agreed.assignment(partition).len()), state.leader);
+            let was = std::mem::replace(self.stands.get_or_insert_with(partition, || is), is);
+            if was != is {
+                *self.seen.entry((was.0, is.0, was.1 != is.1)).or_default() += 1;
+            }
+        }
+    }
+}
+
+/// Coverage counts: in how many test runs each kind of reported event, release-dependent behaviour, fault and partition
+/// state transition occurred.
+#[derive(Clone, Default, Debug)]
+pub struct Coverage {
+    /// For each kind of protocol event that nodes report, the number of test runs in which it occurred.
+    pub notes: BTreeMap<&'static str, u64>,
+    /// For each Kafka behaviour that differs between releases, the number of test runs in which a node reported that
+    /// behaviour.
+    pub decided: BTreeMap<Decided, u64>,
+    /// For each fault kind, the number of test runs that injected it.
+    pub faults: BTreeMap<FaultKind, u64>,
+    /// For each partition state transition, the number of test runs in which it occurred.
+    pub moves: BTreeMap<Move, u64>,
+}
+
+impl Coverage {
+    /// Returns the coverage of one test run: its reported events, faults and partition state transitions.
+    pub fn of(world: &World, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Coverage {
+        Coverage {
+            notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect(),
+            decided: world.recorder.decided().iter().map(|decided| (*decided, 1)).collect(),
+            faults: faults.iter().map(|kind| (*kind, 1)).collect(),
+            moves: moves.seen.keys().map(|seen| (*seen, 1)).collect(),
+        }
+    }
+
+    /// Adds the coverage counts of other test runs (`other`) to these counts.
+    pub fn add(&mut self, other: &Coverage) {
+        fn add<K: Ord + Copy>(to: &mut BTreeMap<K, u64>, from: &BTreeMap<K, u64>) {
+            from.iter().for_each(|(key, count)| *to.entry(*key).or_default() += count);
+        }
+        add(&mut self.notes, &other.notes);
+        add(&mut self.decided, &other.decided);
+        add(&mut self.faults, &other.faults);
+        add(&mut self.moves, &other.moves);
+    }
+
+    /// Returns the kinds of protocol events (`Note`) that no node reported in any of the random test runs.
+    pub fn silent(&self) -> Vec<&'static str> {
+        note_names().filter(|name| !self.notes.contains_key(name)).collect()
+    }
+
+    /// Returns the fault kinds that were enabled but were not injected in any test run.
+    pub fn spared(&self, question: &Question) -> Vec<&'static str> {
+        let kinds = question.kinds().into_iter().filter(|kind| !self.faults.contains_key(kind));
+        kinds.map(FaultKind::name).collect()
+    }
+}

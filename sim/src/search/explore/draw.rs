@@ -1,0 +1,225 @@
+//! Random values for generating scenarios. Each value is computed from the seed and three keys:
+//!
+//! - The [`Purpose`] says what the value is for, such as faults.
+//! - `ordinal` selects an item, such as the third fault.
+//! - `place` is an index within that item.
+//!
+//! No value depends on an earlier one, so omitting one fault or record does not change any other value. Only integer
+//! arithmetic is used, so a seed gives the same scenario on every machine.
+
+use crate::engine::kernel::entropy::up_to;
+use rand_chacha::ChaCha8Rng;
+use rand_core::{RngCore, SeedableRng};
+
+/// The part of a generated scenario that a random value is used for.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[repr(u16)]
+pub enum Purpose {
+    /// Random values for the brokers, the topics and the network.
+    Shape = 1,
+    /// Random values for broker settings.
+    BrokerSettings = 2,
+    /// Random values for topic settings.
+    TopicSettings = 3,
+    /// Random values for the replica assignment.
+    Assignment = 4,
+    /// Random values for the clients and their settings.
+    Clients = 5,
+    /// Random values for the records that producers send.
+    Workload = 6,
+    /// Random values that choose the fault kinds enabled for the run.
+    Kinds = 7,
+    /// Random values that choose a few points in time. Most faults of the scenario are scheduled close to these points.
+    Moments = 8,
+    /// Random values for one fault.
+    Fault = 9,
+    /// Random values that choose which brokers are restarted at the end of a run, when the faults are healed.
+    Core = 10,
+    /// Random values that choose the partition on which a random test run concentrates its faults.
+    Focus = 11,
+    /// Random values for the start of a burst of faults.
+    Burst = 12,
+    /// Random values for one action in a burst of faults.
+    Act = 13,
+    /// Random values for a consumer group and its members.
+    Group = 14,
+    /// Random values that choose the number of KRaft controllers, and the number of faults to inject into them.
+    Controllers = 15,
+    /// Random values for one fault of a KRaft controller.
+    ControllerFault = 16,
+    /// Random values for the snapshot settings of the metadata log.
+    Metadata = 17,
+    /// Random values for transactional producers and their steps.
+    Transactions = 18,
+    /// Random values for a consume-transform-produce application.
+    Transforms = 19,
+}
+
+/// The source of all random values from which the scenario of one seed is generated.
+#[derive(Clone)]
+pub struct Draws(ChaCha8Rng);
+
+/// Scenario generation and the simulation itself use the same seed. The generator adds this constant to the ids of its
+/// random number streams, so that the two get independent random numbers.
+const DOMAIN: u64 = 0x70 << 56;
+
+/// Each optional feature of a generated scenario, such as a topic deletion, reads from its own numbered stream of
+/// random values. These streams start at this number, above the stream numbers that [`Purpose`] defines.
+const EXTRAS: u16 = 0x1300;
+
+/// Each part of a generated scenario reads from its own numbered stream of random values. The streams for the retention
+/// and compaction scenarios (`--profile log`) start at this number.
+const LOG: u16 = 0x1400;
+
+/// The streams of random values for overload scenarios (`--profile load`) start at this number.
+const LOAD: u16 = 0x1500;
+
+/// The streams of random values for the guided search start at this number.
+#[cfg(feature = "cli")]
+const GUIDED: u16 = 0x1600;
+
+impl Draws {
+    /// Creates the source of random values for a seed.
+    pub fn new(seed: u64) -> Draws {
+        Draws(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    /// Returns the random values for generating one item of a scenario. The [`Purpose`] gives the kind of item (such as
+    /// a fault), and `ordinal` says which one (such as the third).
+    pub fn about(&self, purpose: Purpose, ordinal: u32) -> Draw {
+        self.stream(purpose as u16, ordinal)
+    }
+
+    /// Returns random values for one optional feature of a generated scenario, such as a topic deletion. `extra`
+    /// identifies the feature. Each `ordinal` gives an independent set of values for that feature.
+    pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
+        self.stream(EXTRAS + extra, ordinal)
+    }
+
+    /// Returns random values for generating one item of a scenario with retention and compaction (`--profile log`).
+    /// `part` identifies the kind of item, and `ordinal` is the item's number within that kind.
+    pub(super) fn of_log(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(LOG + part, ordinal)
+    }
+
+    /// Returns random values for generating one item of an overload scenario (`--profile load`). `part` identifies the
+    /// kind of item, and `ordinal` is the item's number within that kind.
+    pub(super) fn of_load(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(LOAD + part, ordinal)
+    }
+
+    /// Returns random values for the guided search. `part` identifies what they are for, and each `ordinal` gives an
+    /// independent set of values.
+    #[cfg(feature = "cli")]
+    pub(super) fn of_guided(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(GUIDED + part, ordinal)
+    }
+
+    fn stream(&self, purpose: u16, ordinal: u32) -> Draw {
+        let mut rng = self.0.clone();
+        rng.set_stream(DOMAIN | u64::from(purpose) << 32 | u64::from(ordinal));
+        rng.set_word_pos(0);
+        let mut words = [0; WORDS];
+        words.iter_mut().for_each(|word| *word = rng.next_u64());
+        Draw(words)
+    }
+}
+
+/// The number of random values that are available for generating one item of a scenario, such as one fault.
+const WORDS: usize = 24;
+
+/// A fixed array of random values, used to generate one item of a scenario, such as one fault. Each method takes an
+/// array index (`place`) and computes its result from the value at that index. Repeating a call therefore gives the
+/// same result.
+#[derive(Copy, Clone, Debug)]
+pub struct Draw([u64; WORDS]);
+
+impl Draw {
+    /// Returns a number from 0 to `bound`, inclusive.
+    pub fn up_to(&self, place: usize, bound: u64) -> u64 {
+        up_to(self.0[place], bound)
+    }
+
+    /// Returns a number from `least` to `most`, inclusive.
+    pub fn between(&self, place: usize, least: u64, most: u64) -> u64 {
+        least + self.up_to(place, most - least)
+    }
+
+    /// Returns true with probability 1 / `of`.
+    pub fn one_in(&self, place: usize, of: u64) -> bool {
+        self.up_to(place, of - 1) == 0
+    }
+
+    /// Returns true with probability `cases` / 10.
+    pub fn in_ten(&self, place: usize, cases: u64) -> bool {
+        self.up_to(place, 9) < cases
+    }
+
+    /// Chooses a random element of the slice `all`. Every element is equally likely.
+    pub fn of<T: Clone>(&self, place: usize, all: &[T]) -> T {
+        all[self.up_to(place, all.len() as u64 - 1) as usize].clone()
+    }
+
+    /// Chooses one element of `all` with probability proportional to its weight.
+    pub fn weighed<T: Copy>(&self, place: usize, all: &[(T, u32)]) -> T {
+        let total: u64 = all.iter().map(|(_, weight)| u64::from(*weight)).sum();
+        let mut left = self.up_to(place, total - 1);
+        for (one, weight) in all {
+            match left.checked_sub(u64::from(*weight)) {
+                Some(less) => left = less,
+                None => return *one,
+            }
+        }
+        unreachable!("the random value is less than the total weight")
+    }
+
+    /// Returns the elements of `all` in random order. The shuffle uses `all.len()` consecutive random values, starting
+    /// at index `place`.
+    pub fn shuffled<T: Clone>(&self, place: usize, all: &[T]) -> Vec<T> {
+        let mut left = all.to_vec();
+        let mut order = Vec::with_capacity(all.len());
+        for step in 0..all.len() {
+            order.push(left.remove(self.up_to(place + step, left.len() as u64 - 1) as usize));
+        }
+        order
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_draw_depends_on_its_address_alone() {
+        let draws = Draws::new(5);
+        let one = draws.about(Purpose::Fault, 3);
+        draws.about(Purpose::Fault, 2);
+        let again = Draws::new(5).about(Purpose::Fault, 3);
+        for place in 0..WORDS {
+            assert_eq!(one.up_to(place, u64::MAX), again.up_to(place, u64::MAX));
+        }
+        for other in [
+            draws.about(Purpose::Fault, 4),
+            draws.about(Purpose::Core, 3),
+            Draws::new(6).about(Purpose::Fault, 3),
+        ] {
+            assert_ne!(one.up_to(0, u64::MAX), other.up_to(0, u64::MAX));
+        }
+    }
+
+    #[test]
+    fn draws_follow_their_ranges_and_weights() {
+        let mut seen = [0; 3];
+        let mut weighed = [0; 2];
+        for ordinal in 0..600 {
+            let draw = Draws::new(1).about(Purpose::Shape, ordinal);
+            seen[draw.between(0, 5, 7) as usize - 5] += 1;
+            weighed[draw.weighed(1, &[(0usize, 3), (1, 1), (7, 0)])] += 1;
+            let mut order = draw.shuffled(2, &[1, 2, 3, 4]);
+            order.sort_unstable();
+            assert_eq!(order, [1, 2, 3, 4]);
+        }
+        assert!(seen.iter().all(|count| (150..250).contains(count)), "{seen:?}");
+        assert!((400..500).contains(&weighed[0]), "{weighed:?}");
+    }
+}

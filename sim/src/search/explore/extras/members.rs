@@ -1,0 +1,149 @@
+//! Optional features of generated scenarios that have a consumer group: worker threads, static members, pattern
+//! subscriptions, `pause`, `seek`, `close`, and custom assignors.
+
+use super::{Plan, has_leader, require, when};
+use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::groups::CommitsWord;
+use crate::scenarios::own_assignor::OwnAssignor;
+use crate::scenarios::step::{CreateTopic, PartitionsOf, Seek, StartWord, Step, Subscribe};
+use crate::scenarios::words::{Many, Partition, Role, Table};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::settings::millis;
+use kafka::command::StartAt;
+use kafka::config::{ConfigKind, default_of};
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+impl Plan<'_> {
+    /// Chooses a random member of the consumer group. Returns the member's name and its subscribed topics, or `None` if
+    /// the scenario has no consumer group. Uses the random value at index 3 of `draw`.
+    fn member(&self, draw: Draw) -> Option<(String, Many<String>)> {
+        (!self.shape.members.is_empty()).then(|| draw.of(3, &self.shape.members))
+    }
+}
+
+/// Makes group members process records in worker threads and commit manually afterwards. Auto-commit is not used,
+/// because it would commit records that are not processed yet.
+pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    plan.member(draw)?;
+    for (name, _) in plan.shape.members.clone() {
+        let spec = plan.client(&name);
+        spec.threads = Some(draw.of(4, &[1, 2, 4]));
+        spec.pauses = draw.one_in(5, 2).then_some(true);
+        spec.once_per_key = draw.one_in(6, 3).then_some(true);
+        spec.commits = spec.commits.or(Some(CommitsWord::AfterWork));
+        spec.settings.0.retain(|(name, _)| name != "auto.commit.interval.ms");
+        spec.settings.replace("enable.auto.commit", false);
+    }
+    Some(())
+}
+
+/// Starts a new consumer with the `group.instance.id` of an existing group member. That member is either still running
+/// or has just been stopped.
+pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const INSTANCE: &str = "group.instance.id";
+    const NEW: &str = "consumer-7";
+    default_of(ConfigKind::Consumer, plan.era, INSTANCE)?;
+    let (old, own_topics) = plan.member(draw)?;
+    // The new consumer subscribes either to the topics of the member that it replaces, or to all topics. The last
+    // member of a generated group always subscribes to all topics, so its subscription supplies that list.
+    let topics = if draw.one_in(4, 2) { own_topics } else { plan.shape.members.last()?.1.clone() };
+    let spec = plan.client(&old);
+    spec.settings.replace(INSTANCE, "replaced");
+    let mut spec = ClientSpec { subscribe: None, ..spec.clone() };
+    spec.settings.0.retain(|(name, _)| name != "client.id");
+    plan.cluster
+        .clients
+        .add(NEW.to_owned(), spec)
+        .expect("no generated scenario already has a client with this name");
+    let at = plan.moment(draw);
+    match draw.up_to(5, 2) {
+        0 => plan.at(at, Step::Kill(Role::Node(old.clone()))),
+        1 => plan.at(at, Step::Close(Many(vec![old.clone()]))),
+        _ => {}
+    }
+    let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
+    plan.at(at + millis(draw.of(6, &[1, 500, 3_000])), Step::Subscribe(subscribe));
+    // The old and the new consumer have the same `group.instance.id`, so one of them is fenced and cannot recover. Kill
+    // both. The recovery phase at the end of the test run restarts only the old one.
+    let end = plan.last_moment() + millis(6_000);
+    for name in [NEW.to_owned(), old] {
+        plan.at(end, Step::Kill(Role::Node(name)));
+    }
+    Some(())
+}
+
+/// Makes a consumer group member subscribe to a topic pattern. Then creates a new topic that matches the pattern, and
+/// produces records to that topic.
+pub(super) fn subscribe_to_pattern(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let (name, _) = plan.member(draw)?;
+    let (of, _) = plan.partition(draw, 4);
+    let (topic, spec) = (format!("{}2", of.topic), plan.cluster.topics.get(of.topic.name())?.clone());
+    let at = plan.moment(draw);
+    let subscribe = Subscribe { by: Many(vec![name]), to: None, pattern: Some("[tu]2?".to_owned()) };
+    plan.at(at, Step::Subscribe(subscribe));
+    let new = TopicPartition::new(&topic, 0);
+    let write = when(has_leader(new), Micros::ZERO, vec![Step::Produce(plan.records(new, "matched"))]);
+    let create = Step::CreateTopic(CreateTopic { topic, spec, refused: None });
+    plan.operate(at + millis(draw.up_to(5, 2_000)), of, vec![create, write]);
+    Some(())
+}
+
+/// Makes a consumer group member do one of three things: pause and resume all its partitions, seek in one partition, or
+/// close and then subscribe again.
+pub(super) fn pause_seek_and_close(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let (name, topics) = plan.member(draw)?;
+    let by = Many(vec![name.clone()]);
+    let at = plan.moment(draw);
+    let later = at + millis(draw.between(4, 10, 6_000));
+    match draw.up_to(5, 2) {
+        0 => {
+            let of = Many(plan.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
+            let partitions = PartitionsOf { by: by.clone(), of };
+            plan.at(at, Step::PauseReading(partitions.clone()));
+            plan.at(later, Step::Jstack(by));
+            plan.at(later, Step::ReadOn(partitions));
+        }
+        1 => {
+            let to = StartWord(draw.of(6, &[StartAt::Earliest, StartAt::Latest]));
+            plan.at(later, Step::Seek(Seek { by: name, of: Partition(plan.partition(draw, 7).0), to }));
+        }
+        _ => {
+            plan.at(at, Step::Close(by.clone()));
+            plan.at(later, Step::Subscribe(Subscribe { by, to: Some(topics), pattern: None }));
+        }
+    }
+    Some(())
+}
+
+/// Adds a second consumer group with two members. Its custom assignor gives each partition to a fixed member.
+pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const NAMES: [&str; 2] = ["consumer-10", "consumer-11"];
+    let (model, topics) = plan.shape.members.last()?.clone();
+    require(plan.shape.partitions.len() >= NAMES.len())?;
+    require(!plan.has_step(|step| matches!(step, Step::AddPartitions(_))))?;
+    let partitions = draw.shuffled(4, &plan.shape.partitions);
+    let share = |index: usize| {
+        Many(partitions.iter().skip(index).step_by(NAMES.len()).map(|(of, _)| Partition(*of)).collect())
+    };
+    let table = NAMES.iter().enumerate().map(|(index, name)| ((*name).to_owned(), share(index)));
+    let assignor = Some(OwnAssignor::Fixed(Table(table.collect())));
+    let mut spec = ClientSpec { assignor, ..plan.client(&model).clone() };
+    let replaced = ["partition.assignment.strategy", "group.instance.id", "client.id"];
+    spec.settings.0.retain(|(name, _)| !replaced.contains(&name.as_str()));
+    spec.settings.replace("group.id", "h");
+    for name in NAMES {
+        plan.cluster
+            .clients
+            .add(name.to_owned(), spec.clone())
+            .expect("no generated scenario already has a client with this name");
+        // At the end of the scenario, make this consumer subscribe again, in case an exception from `poll` has stopped
+        // it. The members of the first consumer group do the same.
+        let by = Many(vec![name.to_owned()]);
+        plan.settle.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
+    }
+    let (at, node) = (plan.moment(draw), Role::Node(draw.of(12, &NAMES).to_owned()));
+    plan.at(at, Step::Kill(node.clone()));
+    plan.at(at + millis(draw.between(13, 100, 12_000)), Step::Restart(node));
+    Some(())
+}

@@ -1,0 +1,195 @@
+//! Optional features (extras) of a generated scenario, such as a topic deletion. They exercise the step types and
+//! client options that the regular faults and workload never use.
+//!
+//! One generated scenario in three gets one to three extras. Extras use separate random values, so adding them does not
+//! change the rest of the scenario. An extra never injects a power loss or a disk fault, and it undoes its faults
+//! before the final recovery period.
+//!
+//! A scenario gets no extras if the user has supplied the cluster or any settings.
+
+mod clients;
+mod cluster;
+mod members;
+mod topics;
+mod transactions;
+
+use super::draw::{Draw, Draws};
+use super::heal::any as any_step;
+use super::profile::Profile;
+use super::quorum::has_quorum;
+use super::settings::{Shape, broker, millis};
+use super::workload::{Planned, produce};
+use crate::scenarios::cluster::{ClientSpec, Cluster};
+use crate::scenarios::condition::{Condition, LeaderIs};
+use crate::scenarios::step::{Produce, Step, When};
+use crate::scenarios::words::{Destination, Partition, Role, Span};
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+
+/// A function that adds one optional feature, such as a topic deletion, to a generated scenario. Returns `None`, and
+/// changes nothing, if the Kafka release, the fault profile or the cluster does not allow the feature.
+type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
+
+/// All optional features that can be added to a generated scenario. Each feature's random values are derived from its
+/// index in this list, so reordering the list changes the generated scenarios.
+const EXTRAS: [Extra; 22] = [
+    topics::delete_and_recreate,
+    topics::add_partitions,
+    topics::cancel_reassignment,
+    topics::elect_unclean,
+    cluster::set_broker,
+    cluster::upgrade_feature,
+    cluster::replace_voter,
+    cluster::shut_down_controller,
+    cluster::skew_clock,
+    clients::vary_settings,
+    clients::fetch_from_followers,
+    clients::close_and_resend,
+    members::use_threads,
+    members::replace_static_member,
+    members::subscribe_to_pattern,
+    members::pause_seek_and_close,
+    members::use_own_assignor,
+    transactions::slow_transform,
+    transactions::use_tools,
+    transactions::abort_abandoned,
+    transactions::start_near_last_epoch,
+    clients::start_near_last_sequence,
+];
+
+/// The timeout of the conditional (`when`) steps that optional features, such as a topic deletion, add to a generated
+/// scenario.
+const WAIT: Micros = Micros::from_millis(3_000);
+
+/// A generated scenario that already has its faults and workload, and to which optional features ([`Extra`]) can still
+/// be added.
+pub(super) struct Plan<'a> {
+    pub era: &'a Era,
+    pub profile: Profile,
+    pub cluster: Cluster,
+    pub shape: Shape,
+    /// The length of the part of the generated scenario during which faults may start.
+    pub window: Micros,
+    /// The points in simulated time around which most faults of the generated scenario are scheduled.
+    pub moments: Vec<Micros>,
+    /// The steps of the scenario that have been generated so far, each with the simulated time at which it runs.
+    pub planned: Vec<Planned>,
+    /// The earliest time at which the final phase of the generated scenario, which heals the faults, may start.
+    pub ends_at: Micros,
+    /// The cleanup steps of the optional scenario features ([`Extra`]). They run at the end, when the faults are
+    /// healed.
+    pub settle: Vec<Step>,
+}
+
+impl Plan<'_> {
+    /// With probability 1/3, adds optional features ([`Extra`]), such as a topic deletion, to the scenario that is
+    /// being generated.
+    pub(super) fn add_extras(&mut self, draws: &Draws) {
+        let draw = draws.of_extra(0, 0);
+        if !draw.one_in(0, 3) {
+            return;
+        }
+        let numbered: Vec<(u16, Extra)> = (1..).zip(EXTRAS).collect();
+        let mut missing = draw.between(1, 1, 3);
+        for (number, extra) in draws.of_extra(0, 1).shuffled(0, &numbered) {
+            if missing > 0 && extra(self, draws, draws.of_extra(number, 0)).is_some() {
+                missing -= 1;
+            }
+        }
+    }
+
+    /// Chooses the start time of an optional feature of a generated scenario, such as a topic deletion. The time is
+    /// usually close to the scenario's faults. Uses the random values at indexes 0 to 2 of `draw`.
+    fn moment(&self, draw: Draw) -> Micros {
+        match draw.in_ten(0, 7) {
+            true => {
+                Micros(draw.of(1, &self.moments).0.saturating_sub(400_000)) + millis(draw.up_to(2, 2_000))
+            }
+            false => millis(draw.up_to(2, self.window.0 / 1000)),
+        }
+    }
+
+    /// Returns the simulated time by which all steps that have been generated so far have run. This is never before the
+    /// end of the period in which faults may start.
+    fn last_moment(&self) -> Micros {
+        self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
+    }
+
+    /// Returns whether the predicate `is` holds for any step of the generated scenario, including the steps nested in
+    /// conditional (`when`) steps.
+    fn has_step(&self, is: fn(&Step) -> bool) -> bool {
+        self.planned.iter().any(|(_, step)| any_step(std::slice::from_ref(step), is))
+    }
+
+    fn at(&mut self, at: Micros, step: Step) {
+        self.ends_at = self.ends_at.max(at + longest_wait(&step));
+        self.planned.push((at, step));
+    }
+
+    /// Schedules operator commands to run in order, starting at time `at` or as soon afterwards as the given partition
+    /// has a leader. The other steps of the scenario do not wait for the results of these commands.
+    fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
+        self.at(at, when(has_leader(of), Micros::ZERO, steps));
+    }
+
+    /// Chooses one of the partitions that the workload writes to. Returns the partition and its replicas.
+    fn partition(&self, draw: Draw, place: usize) -> (TopicPartition, Vec<i32>) {
+        draw.of(place, &self.shape.partitions)
+    }
+
+    /// Returns a scenario step that produces three records to a partition. Their values are `prefix` followed by 1, 2
+    /// and 3.
+    fn records(&self, to: TopicPartition, prefix: &str) -> Produce {
+        let values = Some((1..=3).map(|number| format!("{prefix}{number}")).collect());
+        Produce { to: Destination(to), key: None, values, ..produce(&self.shape, 0, 0) }
+    }
+
+    fn client(&mut self, name: &str) -> &mut ClientSpec {
+        let mut clients = self.cluster.clients.0.iter_mut();
+        &mut clients
+            .find(|(known, _)| known == name)
+            .expect("the generated scenario has a client with this name")
+            .1
+    }
+
+    fn has_quorum(&self) -> bool {
+        has_quorum(&self.cluster, self.era)
+    }
+
+    /// Returns whether the simulated Kafka release supports the given version of a protocol API, or a newer one.
+    fn has_api(&self, api: ApiKey, version: i16) -> bool {
+        api.newest_version(self.era.release).is_some_and(|newest| newest >= version)
+    }
+}
+
+/// Returns `Some(())` if `condition` is true, and otherwise `None`. With this, `require(condition)?` returns early from
+/// a function whose precondition is not met.
+fn require(condition: bool) -> Option<()> {
+    condition.then_some(())
+}
+
+/// Returns a `when` step that waits until `condition` is true, then waits for the duration `after`, and then runs
+/// `steps`.
+fn when(condition: Condition, after: Micros, steps: Vec<Step>) -> Step {
+    let after = (after > Micros::ZERO).then_some(Span(after));
+    Step::When(When { condition, within: Some(Span(WAIT)), after, steps })
+}
+
+/// Returns the longest time that a `when` step can wait before it runs its actions. This includes the waits of nested
+/// `when` steps.
+fn longest_wait(step: &Step) -> Micros {
+    let Step::When(when) = step else { return Micros::ZERO };
+    let own =
+        [when.within, when.after].into_iter().flatten().fold(Micros::ZERO, |sum, Span(span)| sum + span);
+    own + when.steps.iter().map(longest_wait).max().unwrap_or(Micros::ZERO)
+}
+
+fn has_leader(of: TopicPartition) -> Condition {
+    Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None })
+}
+
+fn broker_role(id: i32) -> Role {
+    Role::Node(broker(id as u32))
+}

@@ -1,0 +1,97 @@
+//! Optional features of generated scenarios in which an operator changes topics and partitions while clients use them.
+
+use super::{Plan, broker_role, has_leader, require, when};
+use crate::scenarios::condition::Condition;
+use crate::scenarios::step::{AddPartitions, CreateTopic, DeleteTopic, Step};
+use crate::scenarios::words::{Many, Partition, Table};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::settings::millis;
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+
+/// Deletes a topic that the workload writes to. In most generated scenarios the topic is created again, at once or
+/// later, and gets new records.
+pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    // Do not delete a topic in a scenario that has a consume-transform-produce application. The application cannot make
+    // progress without its output topic.
+    require(!plan.has_step(|step| matches!(step, Step::Transform(_))))?;
+    let (of, _) = plan.partition(draw, 3);
+    let topic = of.topic.to_string();
+    let mut spec = plan.cluster.topics.get(&topic)?.clone();
+    // Lower the producers' `max.block.ms`, because each `send()` to the deleted topic blocks for that long. The default
+    // of one minute is longer than the test run.
+    for (name, _) in plan.shape.producers.clone() {
+        let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
+        plan.client(&name).settings.replace("max.block.ms", longest);
+    }
+    let mut steps = vec![Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None })];
+    if !draw.one_in(4, 4) {
+        if draw.one_in(5, 2) {
+            spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.rotate_left(1));
+        }
+        let create = Step::CreateTopic(CreateTopic { topic, spec, refused: None });
+        let write = when(has_leader(of), millis(200), vec![Step::Produce(plan.records(of, "recreated"))]);
+        let is_deleted = Condition::Not(Box::new(has_leader(of)));
+        steps.push(when(is_deleted, millis(draw.of(6, &[0, 20, 300, 3_000])), vec![create, write]));
+    }
+    plan.operate(plan.moment(draw), of, steps);
+    Some(())
+}
+
+/// Adds a partition to a topic, and produces records to the new partition.
+pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    // Do not add a partition if a consumer in the scenario has a custom assignor. That assignor's assignment is fixed,
+    // so it would not give the new partition to any group member.
+    require(plan.cluster.clients.0.iter().all(|(_, spec)| spec.assignor.is_none()))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let topic = of.topic.to_string();
+    let count = plan.cluster.topics.get(&topic)?.partition_count();
+    let new = TopicPartition { partition: count, ..of };
+    let assignment = Some(vec![draw.shuffled(4, &replicas)]);
+    let add = Step::AddPartitions(AddPartitions { topic, partitions: count + 1, assignment, refused: None });
+    let write = when(has_leader(new), Micros::ZERO, vec![Step::Produce(plan.records(new, "added"))]);
+    plan.operate(plan.moment(draw), of, vec![add, write]);
+    Some(())
+}
+
+/// Reassigns a partition so that another broker gets a replica, and cancels the reassignment at once or a moment later.
+pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_api(ApiKey::AlterPartitionReassignments, 0))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let others: Vec<i32> = (0..plan.shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
+    require(!others.is_empty())?;
+    let mut target = draw.shuffled(4, &replicas);
+    target[0] = draw.of(9, &others);
+    let mut steps = vec![Step::Reassign(Table(vec![(of.to_string(), target)]))];
+    if draw.one_in(10, 3) {
+        steps.push(Step::ListReassignments(vec![Partition(of)]));
+    }
+    let cancel = Step::CancelReassignment(Many(vec![Partition(of)]));
+    steps.push(match draw.of(11, &[0, 0, 10, 50, 500]) {
+        0 => cancel,
+        after => when(has_leader(of), millis(after), vec![cancel]),
+    });
+    plan.operate(plan.moment(draw), of, steps);
+    Some(())
+}
+
+/// Kills one replica and keeps it down until it has left the ISR. Then restarts that replica and kills all other
+/// replicas. An operator then triggers an unclean leader election.
+pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_api(ApiKey::ElectLeaders, 1))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let replicas = draw.shuffled(4, &replicas);
+    let (behind, others) = replicas.split_first()?;
+    let (begins, expiry) = (plan.moment(draw), plan.shape.session + millis(1_500));
+    let (swaps, elects) = (begins + expiry, begins + expiry + expiry);
+    plan.at(begins, Step::Kill(broker_role(*behind)));
+    plan.at(swaps, Step::Restart(broker_role(*behind)));
+    for other in others {
+        plan.at(swaps, Step::Kill(broker_role(*other)));
+        plan.at(elects + millis(3_000), Step::Restart(broker_role(*other)));
+    }
+    let elect = Step::ElectUnclean(Many(vec![Partition(of)]));
+    plan.at(elects, when(Condition::Alive(broker_role(*behind)), Micros::ZERO, vec![elect]));
+    Some(())
+}

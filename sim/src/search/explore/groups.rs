@@ -1,0 +1,237 @@
+//! The consumer group of a generated scenario: its members, their settings, and their faults.
+//!
+//! All members belong to one group. Some settings are chosen per group and others per member. The last member
+//! subscribes to all topics of the scenario. The other members do too, except in some scenarios where they omit one
+//! topic. Members are killed and restarted, process slowly, stop polling, or leave and rejoin. Their group requests may
+//! be delayed or lost, and their coordinator moves. At the end all members run and process quickly, and the group must
+//! become stable and make progress ([`LIVENESS`]).
+//!
+//! Two things are not generated: members of different releases, and applications that commit before processing. Such
+//! applications would lose records when they are killed.
+
+use super::draw::{Draws, Purpose};
+use super::faults::Drawing;
+use super::profile::FaultKind;
+use super::settings::{Shape, millis, set};
+use super::workload::produce;
+use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenarios::groups::{CommitsWord, Process, Subscribe};
+use crate::scenarios::step::{Delay, Messages, Produce, Step};
+use crate::scenarios::words::{Many, Partition, Role, Span, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::{Era, Release};
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+/// The additional properties that are checked at the end of a generated scenario with a consumer group.
+pub const LIVENESS: [&str; 2] = ["group-converges", "consumer-progress"];
+
+/// The largest `max.poll.interval.ms` that a consumer group member gets in a generated scenario.
+const LONGEST_POLL: u64 = 20_000;
+
+/// The additional recovery time at the end of a generated scenario that has a consumer group. It lets dead members time
+/// out and the other members rejoin before the liveness properties are checked.
+pub const PATIENCE: Micros = Micros::from_millis(2 * LONGEST_POLL as i64 + 60_000);
+
+/// The consumer partition assignors, each with the first Kafka release that includes it. A consumer of an earlier
+/// release rejects that assignor.
+const ASSIGNORS: [(Release, &str); 4] = [
+    (Release::FIRST, "org.apache.kafka.clients.consumer.RangeAssignor"),
+    (Release::FIRST, "org.apache.kafka.clients.consumer.RoundRobinAssignor"),
+    (Release::new_0(11, 0, 0), "org.apache.kafka.clients.consumer.StickyAssignor"),
+    (Release::new(2, 4, 0), "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
+];
+
+/// The only partition of `__consumer_offsets`. Its leader is the group coordinator.
+fn coordinator_partition() -> TopicPartition {
+    TopicPartition::new(OFFSETS_TOPIC, 0)
+}
+
+/// Adds a consumer group to a cluster.
+pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    let draw = draws.about(Purpose::Group, 0);
+    let all: Vec<i32> = (0..shape.brokers as i32).collect();
+    let factor = draw.between(0, 1, u64::from(shape.brokers.min(3))) as usize;
+    let replicas = draw.shuffled(1, &all)[..factor].to_vec();
+    let mut settings = Table::default();
+    set(&mut settings, "cleanup.policy", "compact");
+    let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
+    cluster
+        .topics
+        .add(OFFSETS_TOPIC.to_owned(), spec)
+        .expect("no generated scenario already has a topic with this name");
+    if default_of(ConfigKind::Broker, era, "group.initial.rebalance.delay.ms").is_some() {
+        set(&mut cluster.settings, "group.initial.rebalance.delay.ms", draw.of(7, &[0, 500, 3_000]));
+    }
+    if draw.one_in(14, 3) {
+        // Use a small `offsets.load.buffer.size`, so that a new group coordinator needs several reads to load even a
+        // short `__consumer_offsets` log. This imitates a real coordinator that loads a long log with the default
+        // buffer size.
+        set(&mut cluster.settings, "offsets.load.buffer.size", 500);
+    }
+
+    let known: Vec<&str> = ASSIGNORS
+        .iter()
+        .filter(|(since, _)| era.release.is_in(&[(*since, Release::NEXT)]))
+        .map(|(_, name)| *name)
+        .collect();
+    let assignor = draw.one_in(8, 3).then(|| draw.of(9, &known)).or_else(|| known.last().copied());
+    let session = draw.of(10, &[6_000, 10_000]);
+    let is_static =
+        draw.one_in(11, 3) && default_of(ConfigKind::Consumer, era, "group.instance.id").is_some();
+    let commits = draw
+        .weighed(12, &[(None, 3), (Some(CommitsWord::AfterWork), 3), (Some(CommitsWord::AfterWorkAsync), 1)]);
+    let all = topics(shape);
+    let count = draw.between(13, 1, 4) as u32;
+    let shares_all = all.0.len() == 1 || !draw.one_in(15, 2);
+    for number in 0..count {
+        let draw = draws.about(Purpose::Group, 1 + number);
+        let wants = match shares_all || number + 1 == count {
+            true => all.clone(),
+            false => Many(all.0[..all.0.len() - 1].to_vec()),
+        };
+        let name = format!("consumer-{}", 3 + number);
+        let mut settings = Table::default();
+        set(&mut settings, "group.id", "g");
+        set(&mut settings, "auto.offset.reset", "earliest");
+        set(&mut settings, "session.timeout.ms", session);
+        set(&mut settings, "heartbeat.interval.ms", session / 3);
+        set(&mut settings, "max.poll.interval.ms", draw.of(0, &[8_000, LONGEST_POLL]));
+        set(&mut settings, "max.poll.records", draw.of(1, &[1, 5, 500]));
+        // Before Kafka 2.0, JoinGroup uses the ordinary request timeout, so that timeout must be longer than a
+        // rebalance.
+        set(&mut settings, "request.timeout.ms", LONGEST_POLL + 5_000);
+        set(&mut settings, "metadata.max.age.ms", 10_000);
+        if let Some(assignor) = assignor {
+            set(&mut settings, "partition.assignment.strategy", assignor);
+        }
+        if is_static {
+            set(&mut settings, "group.instance.id", format!("i{number}"));
+        }
+        match commits {
+            None => set(&mut settings, "auto.commit.interval.ms", draw.of(2, &[1_500, 5_000])),
+            Some(_) => set(&mut settings, "enable.auto.commit", false),
+        }
+        let spec = ClientSpec {
+            subscribe: Some(wants.clone()),
+            processing: Some(Span(millis(draw.of(3, &[1, 20, 200])))),
+            commits,
+            settings,
+            ..ClientSpec::default()
+        };
+        cluster.clients.add(name.clone(), spec).expect("member names are unique");
+        shape.members.push((name, wants));
+    }
+}
+
+fn topics(shape: &Shape) -> Many<String> {
+    let mut topics: Vec<String> = shape.partitions.iter().map(|(of, _)| of.topic.to_string()).collect();
+    topics.dedup();
+    Many(topics)
+}
+
+impl Drawing<'_> {
+    /// Generates a fault of a group member or of the group coordinator.
+    pub(super) fn group_fault(&mut self, kind: FaultKind) {
+        let draw = self.draw;
+        let (name, wants) = draw.of(4, &self.shape.members);
+        let (member, by) = (Role::Node(name.clone()), Many(vec![name.clone()]));
+        let disturbs_request = draw.one_in(9, 3);
+        if disturbs_request && kind != FaultKind::MemberLeaves {
+            let (any, _) = draw.of(11, &self.shape.members);
+            self.now(self.delay_or_drop_group_request(any));
+        }
+        match kind {
+            FaultKind::MemberDies => {
+                self.now(Step::Kill(member.clone()));
+                self.later(self.lasts(5), Step::Restart(member));
+            }
+            FaultKind::MemberIsBusy => {
+                let work =
+                    |each: u64| Process { by: by.clone(), each: Some(Span(millis(each))), commits: None };
+                self.now(Step::Process(work(draw.of(7, &[300, 2_000, 9_000]))));
+                self.later(self.lasts(5), Step::Process(work(5)));
+            }
+            FaultKind::MemberStopsPolling => {
+                self.now(Step::StopPolling(by.clone()));
+                self.later(self.away(5), Step::PollAgain(by));
+            }
+            FaultKind::MemberLeaves => {
+                // The consumer group member temporarily either unsubscribes from all its topics, or subscribes to only
+                // one of them.
+                match wants.0.len() > 1 && draw.one_in(7, 2) {
+                    true => {
+                        let (by, to) = (by.clone(), Some(Many(vec![draw.of(8, &wants.0)])));
+                        self.now(Step::Subscribe(Subscribe { by, to, pattern: None }));
+                    }
+                    false => self.now(Step::Unsubscribe(by.clone())),
+                }
+                let back = self.lasts(5);
+                if disturbs_request {
+                    self.later(back, self.delay_or_drop_group_request(name));
+                }
+                self.later(back, Step::Subscribe(Subscribe { by, to: Some(wants), pattern: None }));
+            }
+            FaultKind::CoordinatorGoes => {
+                let coordinator = Role::Leader(coordinator_partition());
+                match draw.up_to(7, 3) {
+                    0 => self.now(Step::Pause(coordinator)),
+                    1 => self.now(Step::ExpireSession(coordinator)),
+                    2 => self.now(Step::Shutdown(coordinator)),
+                    _ => self.now(Step::Kill(coordinator)),
+                }
+                let back = self.away(5);
+                self.resume_all(back);
+                self.restart_all(back);
+                if draw.one_in(8, 2) {
+                    self.operate(
+                        back + millis(2_000),
+                        coordinator_partition(),
+                        Step::ElectPreferred(Many(vec![Partition(coordinator_partition())])),
+                    );
+                }
+            }
+            other => unreachable!("{other:?} is not a consumer group fault"),
+        }
+    }
+
+    /// Returns a step that delays or drops the member's next JoinGroup or SyncGroup request, or its response. The delay
+    /// may exceed the session timeout.
+    fn delay_or_drop_group_request(&self, member: String) -> Step {
+        let draw = self.draw;
+        let api = draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]);
+        let from = Some(Role::Node(member));
+        let next = Messages { count: Some(1), ..self.messages(Some(api), from, None, draw.one_in(12, 3)) };
+        if draw.one_in(13, 2) {
+            return Step::Drop(next);
+        }
+        let by = Span(millis(draw.of(14, &[300, 3_000, 8_000, 12_000])));
+        Step::Delay(Delay::of(next, by))
+    }
+}
+
+/// How long a generated scenario waits at its end for the group members to rejoin, before it produces the final
+/// records.
+const JOINED: Span = Span(Micros(30_000_000));
+
+/// Returns the steps that restart or resume all consumer group members, and make them process records quickly again.
+/// The steps then produce one more record to each partition. Without a new record, an application does not retry a
+/// failed commit.
+pub fn settle(shape: &Shape) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for (name, wants) in &shape.members {
+        let (member, by) = (Role::Node(name.clone()), Many(vec![name.clone()]));
+        steps.push(Step::Resume(member.clone()));
+        steps.push(Step::Restart(member));
+        steps.push(Step::Process(Process { by: by.clone(), each: Some(Span(millis(1))), commits: None }));
+        steps.push(Step::PollAgain(by.clone()));
+        steps.push(Step::Subscribe(Subscribe { by, to: Some(wants.clone()), pattern: None }));
+    }
+    if !shape.members.is_empty() {
+        steps.push(Step::RunFor(JOINED));
+        let last = |to: usize| Produce { value: Some(format!("last{to}")), ..produce(shape, 0, to) };
+        steps.extend((0..shape.partitions.len()).map(|to| Step::Produce(last(to))));
+    }
+    steps
+}

@@ -1,0 +1,119 @@
+//! The actions of a guided run in which an application calls its producer or consumer.
+
+use super::actions::{Steps, at_once, duration};
+use super::root::FIRST_CONSUMER;
+use super::run::Run;
+use crate::scenarios::step::{Consume, Produce, StartWord, Step, Subscribe};
+use crate::scenarios::words::{Destination, Many, Partition, Span};
+use crate::search::explore::draw::Draw;
+use crate::search::explore::log;
+use crate::search::explore::profile::FaultKind;
+use crate::search::explore::settings::{CONSUMER, millis};
+use crate::search::explore::workload::{Planned, batch, produce};
+use kafka::command::StartAt;
+
+/// The integers 0 and 1 as `IntegerSerializer` writes them. All other generated keys are printable text.
+const BINARY_KEYS: [&str; 2] = ["\0\0\0\0", "\0\0\0\u{1}"];
+
+/// The number of `seekToEnd` calls in one action.
+const SEEKS: u64 = 12;
+
+impl Run<'_> {
+    /// Writes a record to every partition, to detect a consumer or a replica that is stuck.
+    pub fn write_everywhere(&mut self, draw: Draw) {
+        let partitions = 0..self.root.shape.partitions.len();
+        let steps = partitions.flat_map(|partition| self.write(draw, partition)).collect();
+        self.start(steps, false);
+    }
+
+    /// Makes a consumer read all partitions again, to detect missing or changed records.
+    pub fn rewind(&mut self) {
+        if self.root.is_generated {
+            self.start(self.rewind_steps(), false);
+        }
+    }
+
+    pub(super) fn write(&mut self, draw: Draw, partition: usize) -> Vec<Planned> {
+        // Most records come from one producer, so that its batches follow each other.
+        let producer = if draw.one_in(3, 2) { draw.up_to(0, 7) } else { self.root.swarm.up_to(0, 7) };
+        let mut step = produce(&self.root.shape, producer as usize, partition);
+        let value = self.new_name();
+        match draw.up_to(1, 5) {
+            0 => step.values = Some(batch(&value)),
+            1 => {
+                (step.values, step.every) = (Some(batch(&value)), Some(Span(millis(draw.of(2, &[20, 150])))))
+            }
+            _ => step.value = Some(value),
+        }
+        let (cluster, of) = (&self.root.ready.scenario().cluster, self.root.shape.partitions[partition].0);
+        let spec = cluster.topics.get(of.topic.name());
+        if spec.is_some_and(|spec| log::is_compacted(cluster, spec)) && draw.one_in(21, 2) {
+            step.key = Some(draw.of(22, &BINARY_KEYS).to_owned());
+        }
+        vec![at_once(Step::Produce(step))]
+    }
+
+    pub(super) fn transact(&mut self, draw: Draw) -> Steps {
+        let shape = &self.root.shape;
+        let name =
+            if draw.in_ten(0, 8) { shape.transactional[0].clone() } else { draw.of(1, &shape.transactional) };
+        let by = || Many(vec![name.clone()]);
+        let last_call = self.done.iter().rev().map(|timed| &*timed.step).find(|step| {
+            matches!(step, Step::Init(own) | Step::Begin(own) | Step::Commit(own) | Step::Abort(own) if *own == by())
+        });
+        let (is_new, is_open) = (last_call.is_none(), matches!(last_call, Some(Step::Begin(_))));
+        let partition = self.partition(draw);
+        let send = Step::Produce(Produce {
+            to: Destination(shape.partitions[partition].0),
+            by: Some(name.clone()),
+            key: None,
+            value: Some(self.new_name()),
+            ..produce(shape, 0, partition)
+        });
+        // An application aborts after a commit that has thrown. After a successful commit, the abort has no effect.
+        let end = if draw.one_in(2, 3) {
+            vec![Step::Abort(by())]
+        } else {
+            vec![Step::Commit(by()), Step::Abort(by())]
+        };
+        let mut steps = Vec::from_iter(is_new.then(|| Step::Init(by())));
+        steps.extend((!is_open).then(|| Step::Begin(by())));
+        steps.extend((!is_open || draw.one_in(3, 5)).then_some(send));
+        if draw.in_ten(4, if is_open { 9 } else { 3 }) {
+            steps.extend(end);
+        }
+        Some(steps.into_iter().map(at_once).collect())
+    }
+
+    pub(super) fn rewind_steps(&self) -> Vec<Planned> {
+        let from = Many(self.root.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
+        // Without a start offset, the consumer follows its `auto.offset.reset`.
+        let start = (!self.root.resets_to_earliest).then_some(StartWord(StartAt::Earliest));
+        vec![at_once(Step::Consume(Consume { by: Some(FIRST_CONSUMER.to_owned()), from, start }))]
+    }
+
+    /// Makes the second consumer seek to the end of a partition at regular intervals.
+    pub(super) fn seek_to_end(&self, draw: Draw, partition: usize) -> Vec<Planned> {
+        let from = Many(vec![Partition(self.root.shape.partitions[partition].0)]);
+        let seek = Consume { by: Some(CONSUMER.to_owned()), from, start: Some(StartWord(StartAt::Latest)) };
+        let interval = draw.of(0, &[50, 150, 400]);
+        (0..SEEKS).map(|number| (millis(number * interval), Step::Consume(seek.clone()))).collect()
+    }
+
+    /// Makes one or all members of the group close or read a single topic, and later subscribe as before.
+    pub(super) fn resubscribe(&mut self, draw: Draw) -> Steps {
+        let all = &self.root.shape.members;
+        let members = if draw.one_in(0, 2) { all.clone() } else { vec![draw.of(1, all)] };
+        let mut steps = Vec::new();
+        for (name, topics) in members {
+            let by = Many(vec![name]);
+            let subscribe = |to| Step::Subscribe(Subscribe { by: by.clone(), to: Some(to), pattern: None });
+            steps.push(at_once(match topics.0.len() > 1 && draw.in_ten(2, 7) {
+                true => subscribe(Many(vec![draw.of(3, &topics.0)])),
+                false => Step::Close(by.clone()),
+            }));
+            steps.push((duration(draw), subscribe(topics)));
+        }
+        self.injects(FaultKind::MemberLeaves).then_some(steps)
+    }
+}

@@ -1,0 +1,264 @@
+//! The start of a guided run: a cluster, and the steps that run whatever the search chooses.
+//!
+//! A root is derived from the blind plan of its seed. Many roots drop that plan's faults, because a run that has only
+//! the search's own actions is shorter. They also vary further settings (swarm testing).
+
+use super::Part;
+use crate::scenarios::cluster::{Cluster, Controllers, Network};
+use crate::scenarios::step::{AddedStep, Produce, Step};
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::words::{Jump, Setting};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::plan::{self, Drawn, Generation};
+use crate::search::explore::profile::{AnyProfile, FaultKind, Profile};
+use crate::search::explore::settings::{Shape, cluster_for, millis};
+use crate::search::explore::trial::Question;
+use crate::search::explore::workload::{Planned, produce};
+use crate::search::explore::{controllers, load, log, quorum};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::Era;
+use kafka::time::Micros;
+use std::collections::BTreeSet;
+
+/// The consumer of every generated cluster that reads all partitions from the start.
+pub(super) const FIRST_CONSUMER: &str = "consumer-1";
+
+const RESET: &str = "auto.offset.reset";
+
+/// A cluster with its fixed steps.
+pub(super) struct Root {
+    pub seed: u64,
+    /// The scenario that the run starts from. Its steps are not executed.
+    pub ready: ValidScenario,
+    pub shape: Shape,
+    /// The steps that run after start-up and before the first action, each with its time from the end of start-up.
+    pub warm_up: Vec<Planned>,
+    /// The steps of the blind plan that the run executes, each with its time from the end of start-up.
+    pub script: Vec<Planned>,
+    /// The time, from the end of start-up, by which no step of `script` is waiting any more.
+    pub script_length: Micros,
+    /// The kinds of fault in `script`.
+    pub script_faults: BTreeSet<FaultKind>,
+    /// The steps that end all faults and wait until the liveness properties must hold.
+    pub ending: Vec<Step>,
+    /// The kinds of fault that the profile allows in this cluster, with their weights.
+    pub faults: Vec<(FaultKind, u32)>,
+    /// The kinds of KRaft controller fault, with their weights. Empty with ZooKeeper.
+    pub controller_faults: Vec<(FaultKind, u32)>,
+    /// The index in `shape.partitions` of the partition that most actions target.
+    pub focus: usize,
+    /// The random values that choose which kinds of action the run prefers.
+    pub swarm: Draw,
+    /// Whether more machines may lose data than Kafka guarantees to survive.
+    pub may_exceed_guarantee: bool,
+    /// Whether the cluster was generated, and not read from the user's file.
+    pub is_generated: bool,
+    /// Whether [`FIRST_CONSUMER`] has `auto.offset.reset=earliest`.
+    pub resets_to_earliest: bool,
+}
+
+impl Root {
+    /// Generates the root of a seed.
+    pub fn of(question: &Question, seed: u64) -> Root {
+        let (Question { era, ground, .. }, profile) = (question, question.any_profile());
+        let (drawn, mut shape) =
+            plan::draw_as(ground, era, &question.overrides(), profile, Generation::NEWEST, seed);
+        let Drawn { mut scenario, kinds: mut script_faults, settles_at } = drawn;
+        let draws = Draws::new(seed);
+        let draw = Part::Root.draw(&draws, 0);
+        let may_exceed_guarantee = profile.base().beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
+        let keeps_script = Root::keeps_script(question, seed);
+        let mut warm_up = Vec::new();
+        let (script, script_length) = timed(&scenario.steps[..if keeps_script { settles_at } else { 0 }]);
+        let mut ending = scenario.steps[settles_at..].to_vec();
+        if !keeps_script {
+            script_faults.clear();
+            if ground.is_drawn() {
+                let (draw, cluster) = (Part::Root.draw(&draws, 1), &mut scenario.cluster);
+                vary(draw, question, cluster, &mut shape, may_exceed_guarantee);
+                if draw.one_in(13, 3) {
+                    warm_up = age_group(cluster, &shape);
+                }
+                if quorum::has_quorum(cluster, era) && draw.in_ten(1, 6) {
+                    // Use one KRaft controller, because most events of an idle cluster are between controllers.
+                    // Replace the cleanup steps of the controllers to match.
+                    let replaced = controllers::settle(cluster, &shape).len();
+                    cluster.controllers = Some(Controllers::numbered(1));
+                    ending.splice(..replaced, controllers::settle(cluster, &shape));
+                }
+            }
+            scenario.steps.clone_from(&ending);
+        }
+        let has_quorum = quorum::has_quorum(&scenario.cluster, era);
+        let mut faults = profile.kinds();
+        // The profiles `log` and `load` generate their own changes of topic settings and of machines.
+        faults.retain(|(kind, _)| match profile {
+            AnyProfile::Basic(_) => true,
+            AnyProfile::Log => *kind != FaultKind::SetTopic,
+            AnyProfile::Load => !load::changes_machine(*kind),
+        });
+        let reset = scenario.cluster.clients.get(FIRST_CONSUMER).and_then(|spec| spec.settings.get(RESET));
+        Root {
+            seed,
+            focus: draw.up_to(2, shape.partitions.len() as u64 - 1) as usize,
+            shape,
+            warm_up,
+            script,
+            script_length,
+            script_faults,
+            ending,
+            faults,
+            controller_faults: if has_quorum { profile.base().controller_kinds() } else { Vec::new() },
+            swarm: Part::Root.draw(&draws, 2),
+            may_exceed_guarantee,
+            is_generated: ground.cluster.is_none(),
+            resets_to_earliest: reset.is_some_and(|Setting(reset)| reset == "earliest"),
+            ready: ValidScenario::of(scenario, "root")
+                .unwrap_or_else(|problem| panic!("the root of seed {seed} must be valid: {problem}")),
+        }
+    }
+
+    /// Returns whether all roots need the steps of their blind plans. That is so for the profiles `log` and `load`, and
+    /// for the user's own applications.
+    pub fn needs_script(question: &Question) -> bool {
+        !matches!(question.any_profile(), AnyProfile::Basic(_))
+            || question.ground.with_applications().is_some()
+    }
+
+    /// Returns whether the root of a seed runs the workload and the faults of its blind plan.
+    pub fn keeps_script(question: &Question, seed: u64) -> bool {
+        // Blind plans find the bugs of transactions sooner than the search's own actions do.
+        let share = if question.profile == Profile::Transactions { 7 } else { 3 };
+        Root::needs_script(question) || Part::Root.draw(&Draws::new(seed), 0).in_ten(0, share)
+    }
+
+    /// Returns the number of brokers, replicas and clients of a seed's cluster. The cost of a run grows with it.
+    pub fn size(question: &Question, seed: u64) -> usize {
+        let (cluster, shape) = cluster_for(&Draws::new(seed), &question.era, question.any_profile());
+        let replicas: usize = shape.partitions.iter().map(|(_, replicas)| replicas.len()).sum();
+        shape.brokers as usize + replicas + cluster.clients.0.len()
+    }
+
+    pub fn era(&self) -> &Era {
+        &self.ready.eras[0]
+    }
+
+    /// Returns whether the profile allows a kind of fault.
+    pub fn allows(&self, kind: FaultKind) -> bool {
+        self.faults.iter().chain(&self.controller_faults).any(|(own, _)| *own == kind)
+    }
+
+    /// Returns a hash of the generated scenario. A saved run is valid only for a root with the same hash.
+    pub fn hash(&self) -> u64 {
+        plan::hash(self.ready.scenario())
+    }
+}
+
+/// Replaces the `run_for` steps of a list with a time for each other step. Also returns the total time.
+pub(super) fn timed(steps: &[Step]) -> (Vec<Planned>, Micros) {
+    let (mut planned, mut now) = (Vec::new(), Micros::ZERO);
+    for step in steps {
+        match step {
+            Step::RunFor(span) => now = now + span.0,
+            step => planned.push((now, step.clone())),
+        }
+    }
+    (planned, now)
+}
+
+/// Enables a random subset of the settings that blind plans rarely or never have.
+fn vary(
+    draw: Draw,
+    question: &Question,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+    may_exceed_guarantee: bool,
+) {
+    if draw.in_ten(0, 7) {
+        // With little jitter, a failure depends less on the seed, so its cause is easier to establish.
+        cluster.network = Network::default();
+    }
+    if question.profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
+        cluster.settings.replace("log.flush.offset.checkpoint.interval.ms", 1_000);
+    }
+    if quorum::has_quorum(cluster, &question.era) && draw.in_ten(11, 8) {
+        // By default an idle controller appends two records per second, which every node fetches and applies.
+        cluster.settings.replace("metadata.max.idle.interval.ms", 0);
+    }
+    if draw.one_in(3, 6) {
+        cluster.settings.replace("unclean.leader.election.enable", true);
+    }
+    for (name, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name)) {
+        if draw.one_in(4, if question.profile.has_power_failures() { 2 } else { 5 }) {
+            spec.settings.replace("segment.ms", 100);
+        }
+        if may_exceed_guarantee && draw.one_in(5, 2) {
+            spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.truncate(1));
+            spec.settings.0.retain(|(name, _)| name != "min.insync.replicas");
+            let partitions = shape.partitions.iter_mut().filter(|(of, _)| of.topic.name() == name);
+            partitions.for_each(|(_, replicas)| replicas.truncate(1));
+            shape.min_isr = 1;
+        }
+    }
+    vary_clients(draw, &question.era, cluster, shape);
+}
+
+/// Prepares a consumer group that has run for longer than its offsets are retained, and has the default
+/// `auto.offset.reset`. Returns the steps in which the group commits an offset for each partition and the time passes.
+///
+/// Such a group skips records if it has no valid offset. The function therefore rules out two causes that every
+/// release allows: an unclean election, and a second topic, whose offsets expire while no member subscribes to it.
+fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
+    const RETENTION_MINUTES: i64 = 60;
+    let (has_joined, has_committed) = (millis(12_000), millis(19_000));
+    if shape.members.is_empty() || shape.members.iter().any(|(_, topics)| topics.0.len() > 1) {
+        return Vec::new();
+    }
+    cluster.network = Network::default();
+    cluster.settings.replace("unclean.leader.election.enable", false);
+    cluster.settings.replace("offsets.retention.minutes", RETENTION_MINUTES);
+    cluster.settings.replace("offsets.retention.check.interval.ms", 1_000);
+    for (name, spec) in &mut cluster.clients.0 {
+        if shape.members.iter().any(|(member, _)| member == name) {
+            spec.settings.replace(RESET, "latest");
+        }
+    }
+    let record = |to| Produce { value: Some(format!("first{to}")), ..produce(shape, 0, to) };
+    let writes = (0..shape.partitions.len()).map(|to| (has_joined, Step::Produce(record(to))));
+    let age = AddedStep::Age(Jump { millis: 2 * RETENTION_MINUTES * 60_000 });
+    writes.chain([(has_committed, age.into())]).collect()
+}
+
+fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
+    const IDEMPOTENCE: &str = "enable.idempotence";
+    const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
+    const INSTANCE: &str = "group.instance.id";
+    let has_idempotence = default_of(ConfigKind::Producer, era, IDEMPOTENCE).is_some();
+    for (name, spec) in &mut cluster.clients.0 {
+        let settings = &mut spec.settings;
+        if name == FIRST_CONSUMER {
+            if draw.one_in(10, 2) {
+                settings.replace(RESET, "earliest");
+            }
+        } else if shape.members.iter().any(|(member, _)| member == name) {
+            if draw.one_in(6, 3) && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
+                settings.replace(INSTANCE, &*name);
+            }
+        } else if shape.producers.iter().any(|(producer, _)| producer == name) {
+            if draw.one_in(7, 2) {
+                settings.replace("metadata.max.age.ms", 500);
+            }
+            let acks_all = settings.get("acks").is_some_and(|Setting(acks)| acks == "all");
+            if acks_all && has_idempotence && draw.one_in(8, 3) {
+                settings.0.retain(|(name, _)| name != "retries" && name != IN_FLIGHT);
+                settings.replace(IDEMPOTENCE, true);
+            } else if acks_all && draw.one_in(9, 3) && settings.get(IDEMPOTENCE).is_none() {
+                settings.replace("retries", 5);
+                settings.replace(IN_FLIGHT, 1);
+                if has_idempotence {
+                    settings.replace(IDEMPOTENCE, false);
+                }
+            }
+        }
+    }
+}

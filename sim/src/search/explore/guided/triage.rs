@@ -1,0 +1,157 @@
+//! Decides which failures of a guided search are analysed. A search that stays near a bug fails often, and finding the
+//! cause of one failure takes as long as about a hundred trials.
+//!
+//! 1. A failure is looked at if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
+//!    twentieth of the search.
+//! 2. It is rerun once with the fixes for all causes that the search has established. If it still fails, it probably
+//!    has a new cause, and is analysed at once. After an analysis that finds nothing new, twice as many such failures
+//!    of that property are needed.
+//! 3. Other failures are analysed while steps 2 and 3 have taken less than a tenth of the search.
+//! 4. A few analyses take twenty times as long as most. An analysis that exceeds its usual cost is abandoned when steps
+//!    2 and 3 reach a fifth of the search. Its failure then counts as not analysed.
+//!
+//! The decisions depend on counts of events, never on the clock, so they are the same on every machine.
+
+use super::batch::Candidate;
+use crate::scenarios::run::{RunResult, seed_of};
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::write::write;
+use crate::search::explore::plan::Drawn;
+use crate::search::explore::trial::{BUDGET, Outcome, Question};
+use crate::search::why::case::Case;
+use crate::search::why::causes::causes_within;
+use crate::search::why::fixing_changes::Cause;
+use crate::search::why::known::Known;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The estimated cost of an analysis, as a multiple of the events of the failing run.
+const RERUNS_PER_ANALYSIS: u64 = 80;
+
+/// The cost up to which an analysis is never abandoned, as a multiple of the events of an average trial.
+const TRIALS_PER_ANALYSIS: u64 = 200;
+
+/// The maximum number of signatures that are counted. When it is reached, the counts start again.
+const MOST_SIGNATURES: usize = 100_000;
+
+/// What a search knows about its failures.
+#[derive(Default)]
+pub(super) struct Triage {
+    /// The causes that have been established.
+    causes: BTreeSet<Cause>,
+    /// The properties for which an analysis was completed.
+    analysed: BTreeSet<&'static str>,
+    /// The number of failures with each signature.
+    signatures: BTreeMap<u64, u64>,
+    /// For each property, the failures that the established causes do not explain.
+    unexplained: BTreeMap<&'static str, Backoff>,
+    /// The estimated number of events of the reruns with the established fixes.
+    rerun_events: u64,
+    /// The number of events of the analyses.
+    analysis_events: u64,
+}
+
+#[derive(Default)]
+struct Backoff {
+    /// The number of failures to skip before the next analysis.
+    to_skip: u64,
+    /// The number of analyses in a row that found no new cause.
+    fruitless: u32,
+}
+
+impl Triage {
+    /// Counts a failure, and returns whether it should be rerun with the established fixes.
+    pub fn is_worth_a_rerun(&mut self, candidate: &Candidate, search_events: u64) -> bool {
+        if self.signatures.len() == MOST_SIGNATURES {
+            self.signatures.clear();
+        }
+        let count = self.signatures.entry(candidate.signature).or_default();
+        *count += 1;
+        let is_worth = count.is_power_of_two() || self.rerun_events * 20 <= search_events;
+        self.rerun_events += if is_worth { candidate.events } else { 0 };
+        is_worth
+    }
+
+    /// Returns whether a failure also occurs with the fixes for all established causes.
+    pub fn is_unexplained(&self, question: &Question, candidate: &Candidate) -> bool {
+        let original = case(question, candidate);
+        let fixed = self.causes.iter().fold(original.clone(), |case, cause| match cause {
+            Cause::Rule(change) => case.with(&[change.as_override()]),
+            Cause::Known(name) => Known::named(name).and_then(|known| known.without(&case)).unwrap_or(case),
+            Cause::Release(_) => case,
+        });
+        let fails =
+            |case: Case| case.watched(BUDGET, &mut |_| true).map(|gone| question.fails_by(&gone.result));
+        fixed == original || fails(fixed).is_none_or(|failures| !failures.is_empty())
+    }
+
+    /// Returns whether an analysis of a failure of `property` was completed.
+    pub fn has_analysed(&self, property: &str) -> bool {
+        self.analysed.contains(property)
+    }
+
+    /// Decides whether to analyse a failure of `property`, after the trials have simulated `search_events` events.
+    pub fn should_analyse(
+        &mut self,
+        (property, candidate): (&'static str, &Candidate),
+        is_unexplained: bool,
+        search_events: u64,
+    ) -> bool {
+        let is_new_property = !self.unexplained.contains_key(property);
+        let backoff = self.unexplained.entry(property).or_default();
+        let is_urgent = is_new_property || is_unexplained && backoff.to_skip == 0;
+        backoff.to_skip = backoff.to_skip.saturating_sub(u64::from(is_unexplained));
+        let cost = RERUNS_PER_ANALYSIS * candidate.events;
+        is_urgent || (self.rerun_events + self.analysis_events + cost) * 9 <= search_events
+    }
+
+    /// Returns the number of events after which each of a round's `analyses` is abandoned. There is no limit in the
+    /// first round that has any.
+    pub fn analysis_limit(&self, search_events: u64, trials: u64, analyses: usize) -> u64 {
+        if self.analysis_events == 0 {
+            return u64::MAX;
+        }
+        let unused_share = (search_events / 4).saturating_sub(self.rerun_events + self.analysis_events);
+        (unused_share / analyses.max(1) as u64).max(TRIALS_PER_ANALYSIS * search_events / trials.max(1))
+    }
+
+    /// Takes the result of an analysis, and the number of its events.
+    pub fn learn(&mut self, property: &'static str, was_unexplained: bool, outcome: &Outcome, events: u64) {
+        self.analysis_events += events;
+        let attribution = outcome.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
+        self.analysed.extend(attribution.map(|_| property));
+        let known = self.causes.len();
+        self.causes.extend(attribution.iter().flat_map(|attribution| attribution.causes()).cloned());
+        let backoff = self.unexplained.entry(property).or_default();
+        if self.causes.len() > known {
+            *backoff = Backoff::default();
+        } else if was_unexplained {
+            *backoff = Backoff { to_skip: 1 << backoff.fruitless.min(20), fruitless: backoff.fruitless + 1 };
+        }
+    }
+}
+
+fn case(question: &Question, candidate: &Candidate) -> Case {
+    let scenario = &candidate.drawn.scenario;
+    Case::of(scenario, &question.era, scenario.seed.expect("a generated scenario has a seed"))
+}
+
+/// Runs the scenario of a failure from the start, and returns the outcome of that run.
+pub(super) fn rerun(question: &Question, candidate: &Candidate) -> Outcome {
+    let Drawn { scenario, .. } = &candidate.drawn;
+    let ready = ValidScenario::of(scenario.clone(), "guided trial")
+        .unwrap_or_else(|problem| panic!("the scenario of a guided trial must be valid: {problem}"));
+    let (outcome, _) = question.run_plan(&candidate.drawn, &ready, seed_of(&ready, None), None);
+    assert!(outcome.fails(), "the scenario of a failing guided trial must fail too:\n{}", write(scenario));
+    outcome
+}
+
+/// Runs the scenario of a failure from the start, and looks for its causes for at most `limit` events. Returns the
+/// outcome of that run, and the number of events of the analysis.
+pub(super) fn analyse(question: &Question, candidate: &Candidate, limit: u64) -> (Outcome, u64) {
+    let (mut outcome, mut left) = (rerun(question, candidate), limit);
+    if let Some(failure) = &mut outcome.failure {
+        let judge = |result: &RunResult| question.fails_by(result);
+        failure.attribution = causes_within(&case(question, candidate), &outcome.fails_by, &judge, &mut left);
+    }
+    (outcome, limit - left)
+}

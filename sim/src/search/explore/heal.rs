@@ -1,0 +1,115 @@
+//! The final phase of a generated scenario, which ends all injected faults and checks that the cluster recovers.
+//! Liveness properties are checked only in this phase. Safety properties are checked throughout the run.
+//!
+//! 1. All faults end. Held messages are released and paused processes resume. Links, disks and CPUs return to normal.
+//! 2. The brokers that are down are restarted. One random broker may be left out.
+//! 3. The cluster gets time to recover. Sessions expire, followers leave and rejoin the ISR, and producers get
+//!    responses or give up.
+//! 4. The [`LIVENESS`] properties check that the cluster has recovered. A partition is exempt if it has a valid reason
+//!    not to recover: see [`crate::observers::checkers::excuse`].
+
+use super::draw::{Draws, Purpose};
+use super::settings::{METADATA_AGE, Shape, broker};
+use super::{clients, groups, transactions};
+use crate::scenarios::step::{DiskStep, Fault, Link, SlowCpu, SlowLink, Step};
+use crate::scenarios::words::{Many, Role, Span};
+use kafka::time::Micros;
+
+/// The liveness properties that are checked at the end of every generated scenario.
+pub const LIVENESS: [&str; 6] = [
+    "isr-refills",
+    "high-watermark-arrives",
+    "log-start-arrives",
+    "leader-arrives",
+    "sends-are-answered",
+    "consumers-arrive",
+];
+
+/// Returns the liveness properties that are checked at the end of a generated scenario for this cluster.
+pub fn liveness(shape: &Shape) -> Vec<String> {
+    let of_groups = groups::LIVENESS.iter().filter(|_| !shape.members.is_empty());
+    let of_transactions = transactions::LIVENESS.iter().filter(|_| !shape.transactional.is_empty());
+    LIVENESS.iter().chain(of_groups).chain(of_transactions).map(|name| (*name).to_owned()).collect()
+}
+
+/// Returns a scenario step that restores the network links between the nodes `from` and `to` to normal speed.
+pub(super) fn restore_link_speed(from: Many<Role>, to: Many<Role>) -> Step {
+    let fast = Some(Span(Micros(1000)));
+    Step::SlowLink(SlowLink { from, to, latency: fast, jitter: fast, bandwidth: None, one_way: false })
+}
+
+/// Returns the final steps of a generated scenario, which heal the faults in `steps` and wait for the cluster to
+/// recover.
+pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
+    let has = |is: fn(&Step) -> bool| any(steps, is);
+    let mut last = Vec::new();
+    if has(|step| matches!(step, Step::Hold(_) | Step::Delay(_) | Step::Drop(_))) {
+        last.push(Step::Release("all".to_owned()));
+    }
+    let mut all: Vec<Role> = shape.broker_names().into_iter().map(Role::Node).collect();
+    let brokers = all.clone();
+    all.push(Role::Node("zookeeper".to_owned()));
+    all.extend(shape.producers.iter().map(|(name, _)| Role::Node(name.clone())));
+    if has(|step| matches!(step, Step::Cut(_))) {
+        last.push(Step::Heal(Link { from: Many(brokers.clone()), to: Many(all) }));
+    }
+    if has(|step| matches!(step, Step::SlowLink(_))) {
+        let mut others = brokers.clone();
+        others.push(Role::Node("zookeeper".to_owned()));
+        last.push(restore_link_speed(Many(brokers.clone()), Many(others)));
+    }
+    for node in &brokers {
+        if has(|step| matches!(step, Step::SlowCpu(_))) {
+            last.push(Step::SlowCpu(SlowCpu { node: node.clone(), factor: 1 }));
+        }
+        if has(|step| matches!(step, Step::Disk(_))) {
+            last.push(Step::Disk(DiskStep { at: node.clone(), fault: Fault::Mended }));
+            last.push(Step::Disk(DiskStep { at: node.clone(), fault: Fault::Slow(1) }));
+        }
+        last.push(Step::Resume(node.clone()));
+    }
+    last.push(Step::Resume(Role::Node("consumer-1".to_owned())));
+    // A restarted broker exits at startup if ZooKeeper still has the ephemeral znode of its previous session. So
+    // restart the brokers a second time, after that session has expired.
+    for wait in [Some(shape.session.0 + 1_000_000), None] {
+        for id in core(draws, shape) {
+            last.push(Step::Restart(Role::Node(broker(id))));
+        }
+        last.extend(wait.map(|micros| Step::RunFor(Span(Micros(micros)))));
+    }
+    last.extend(clients::settle(shape));
+    last.extend(groups::settle(shape));
+    last.extend(transactions::settle(shape));
+    last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));
+    last
+}
+
+/// Returns whether the predicate `is` is true for any of these scenario steps. Steps nested in a `when` step are
+/// checked too.
+pub(super) fn any(steps: &[Step], is: fn(&Step) -> bool) -> bool {
+    let within = |step: &Step| matches!(step, Step::When(when) if any(&when.steps, is));
+    steps.iter().any(|step| is(step) || within(step))
+}
+
+/// Returns the brokers to restart at the end of a generated scenario. Normally these are all brokers. If the cluster
+/// has more than two, one random broker is left out in half of the test runs.
+fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
+    let draw = draws.about(Purpose::Core, 0);
+    let gone =
+        (shape.brokers > 2 && draw.one_in(0, 2)).then(|| draw.up_to(1, u64::from(shape.brokers) - 1) as u32);
+    (0..shape.brokers).filter(|id| Some(*id) != gone).collect()
+}
+
+/// The default of the brokers' `request.timeout.ms`, and the longest value that a generated scenario uses. The
+/// controller waits this long for a response if its request is lost but the connection stays open.
+const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
+
+/// Returns how long the cluster gets to recover at the end of a generated scenario: twice its longest timeout, plus a
+/// margin. `lost` says that the scenario drops messages, which adds one request timeout to the margin.
+fn recovery_time(shape: &Shape, lost: bool) -> Micros {
+    let longest = shape.session.max(shape.lag).max(shape.socket).max(METADATA_AGE);
+    let missed = if lost { REQUEST_TIMEOUT } else { Micros::ZERO };
+    let group = if shape.members.is_empty() { Micros::ZERO } else { groups::PATIENCE };
+    let open = if shape.transactional.is_empty() { Micros::ZERO } else { transactions::PATIENCE };
+    Micros(20_000_000 + 2 * longest.0 + missed.0 + group.0 + open.0)
+}

@@ -1,0 +1,89 @@
+//! Generates the `machines` steps, which set the brokers' simulated hardware, for `trial explore --profile load`.
+//!
+//! A CPU, disk or network operation that has begun keeps its duration when the hardware changes. The lowest bandwidths
+//! and the highest CPU costs are chosen so that such operations end long before the liveness properties are checked.
+
+use crate::engine::load::MachineSpec;
+use crate::scenarios::step::{AddedStep, Machines, Step};
+use crate::scenarios::words::{Bandwidth, ByteSize, CpuTime, Many, Role, Span};
+use crate::search::explore::draw::Draw;
+use crate::search::explore::profile::FaultKind;
+use crate::search::explore::settings::millis;
+
+/// The number of nanoseconds in a millisecond.
+const MILLISECOND: u64 = 1_000_000;
+
+/// Chooses the initial hardware of all brokers, which can serve the steady workload but not every traffic peak.
+pub(super) fn small(draw: Draw) -> MachineSpec {
+    let mut machine = MachineSpec {
+        cores: draw.of(0, &[1, 1, 2, 4]),
+        network: draw.of(1, &[40_000, 200_000, 10_000_000]),
+        disk: draw.of(2, &[30_000, 200_000, 10_000_000]),
+        seek: millis(draw.of(3, &[1, 10])),
+        page_cache: draw.of(4, &[10_000, 50_000, 10_000_000]),
+        ..MachineSpec::default()
+    };
+    let costs = &mut machine.costs;
+    costs.produce_handler.request = draw.of(5, &[1, 10, 40]) * MILLISECOND;
+    costs.fetch_handler.request = draw.of(6, &[1, 5]) * MILLISECOND;
+    costs.connection = draw.of(7, &[1, 20]) * MILLISECOND;
+    machine
+}
+
+/// Returns `machine` with one resource that is too slow even for the steady workload, and the kind of that fault. Uses
+/// the random values 5 to 7 of `draw`.
+pub(super) fn degraded(machine: &MachineSpec, draw: Draw) -> (FaultKind, MachineSpec) {
+    let mut slow = machine.clone();
+    let kind = match draw.up_to(5, 5) {
+        0 => {
+            slow.network = 8_000;
+            FaultKind::SlowLink
+        }
+        1 | 2 => {
+            (slow.disk, slow.page_cache) = (10_000, 2_000);
+            slow.seek = millis(draw.of(6, &[10, 300]));
+            FaultKind::SlowDisk
+        }
+        _ => {
+            let costs = &mut slow.costs;
+            let cost = match draw.up_to(6, 5) {
+                0 | 1 => &mut costs.produce_handler.request,
+                2 => &mut costs.fetch_handler.request,
+                3 => &mut costs.other_handler.request,
+                4 => &mut costs.partition_change,
+                _ => &mut costs.connection,
+            };
+            *cost = draw.of(7, &[100, 400, 1_500]) * MILLISECOND;
+            slow.cores = 1;
+            FaultKind::SlowCpu
+        }
+    };
+    (kind, slow)
+}
+
+/// Returns a step that sets the hardware of one broker, or of all brokers, to `machine`. The step sets every hardware
+/// parameter that this module varies.
+pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
+    let mut step = Machines {
+        of: of.map(|broker| Many(vec![broker])),
+        cores: Some(machine.cores),
+        network: Some(Bandwidth(machine.network)),
+        disk: Some(Bandwidth(machine.disk)),
+        seek: Some(Span(machine.seek)),
+        page_cache: Some(ByteSize(machine.page_cache)),
+        ..Machines::default()
+    };
+    let (costs, wanted) = (&mut *step.costs, &machine.costs);
+    costs.produce_handler.request = Some(CpuTime(wanted.produce_handler.request));
+    costs.fetch_handler.request = Some(CpuTime(wanted.fetch_handler.request));
+    costs.other_handler.request = Some(CpuTime(wanted.other_handler.request));
+    costs.connection = Some(CpuTime(wanted.connection));
+    costs.partition_change = Some(CpuTime(wanted.partition_change));
+    AddedStep::Machines(step).into()
+}
+
+/// Returns the steps that restore the default hardware of all brokers, and wait for the operations that began on slower
+/// hardware.
+pub(in crate::search::explore) fn restore_machines() -> [Step; 2] {
+    [step(None, &MachineSpec::default()), Step::RunFor(Span(millis(5_000)))]
+}

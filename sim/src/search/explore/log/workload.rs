@@ -1,0 +1,86 @@
+//! Generates a producer workload whose records retention and compaction can delete.
+//!
+//! Every record of the generated scenario has a key. Each partition gets a steady stream of updates and tombstones for
+//! a few keys, which fills its segments. A compacted partition also has keys that are written once or twice, and then
+//! often deleted and never used again. In some scenarios one producer has a wrong clock, or replays old records.
+
+use super::{Part, is_compacted};
+use crate::scenarios::step::{
+    AddedStep, Consume, KeyDistribution, Keys, Percent, Produce, RecordTimestamp, Records, StartWord, Step,
+};
+use crate::scenarios::words::{Destination, Jump, Many, Partition, Span};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::extras::Plan;
+use crate::search::explore::settings::{CONSUMER, millis};
+use crate::search::explore::workload::produce;
+use kafka::command::StartAt;
+use kafka::time::Micros;
+
+/// Roughly how many records producers send continuously to fill the log segments, summed over all partitions. The
+/// number is small to keep test runs fast.
+const STREAM_RECORDS: u64 = 100;
+
+/// The size in bytes of each record value that producers send continuously to fill the log segments.
+const VALUE_BYTES: u32 = 20;
+
+pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) {
+    let styles = styles(Part::Plan.draw(draws, 1), plan);
+    plan.planned
+        .splice(0..0, styles.into_iter().map(|style| (Micros::ZERO, AddedStep::Records(style).into())));
+    for (index, (partition, _)) in plan.shape.partitions.clone().into_iter().enumerate() {
+        let draw = Part::Records.draw(draws, index);
+        let by_any = produce(&plan.shape, draw.up_to(0, 7) as usize, index);
+        let record = Produce { to: Destination(partition), key: None, ..by_any };
+        let count = (STREAM_RECORDS / plan.shape.partitions.len() as u64).clamp(20, 60);
+        let every = Some(Span(millis(plan.window.millis() / count)));
+        let stream = Produce { count: Some(count), size: Some(VALUE_BYTES), every, ..record.clone() };
+        plan.planned.push((millis(draw.between(1, 1, 300)), Step::Produce(stream)));
+        let spec = plan.cluster.topics.get(partition.topic.name());
+        if spec.is_some_and(|spec| is_compacted(&plan.cluster, spec)) {
+            for number in 0..draw.between(2, 1, 5) as usize {
+                let record = Produce { key: Some(format!("row{index}-{number}")), ..record.clone() };
+                write_and_delete(Part::Key.draw(draws, 8 * index + number), record, plan);
+            }
+        }
+    }
+    if plan.shape.second_consumer {
+        // At the end of the scenario, make the second consumer seek to the latest offsets. It may have
+        // `auto.offset.reset=none`, in which case only a seek lets it recover from an OffsetOutOfRangeException.
+        let from = Many(plan.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
+        let start = Some(StartWord(StartAt::Latest));
+        plan.settle.push(Step::Consume(Consume { by: Some(CONSUMER.to_owned()), from, start }));
+    }
+}
+
+/// Chooses how the producers of a generated scenario pick record keys, and how often they send tombstones. Sometimes
+/// also gives one producer unusual record timestamps.
+fn styles(draw: Draw, plan: &Plan<'_>) -> Vec<Records> {
+    let distribution =
+        draw.of(0, &[KeyDistribution::Uniform, KeyDistribution::Zipf, KeyDistribution::RoundRobin]);
+    let keys = Some(Keys::new(draw.of(1, &[1, 3, 6, 12]), distribution));
+    let tombstones = draw.of(2, &[None, Some(10), Some(30)]).and_then(Percent::new);
+    let of_all = Records { keys, tombstones, ..Records::default() };
+    let shifted = |minutes: i64| RecordTimestamp::Shifted(Jump { millis: minutes * 60_000 });
+    let of_one = draw.one_in(3, 3).then(|| Records {
+        by: Some(Many(vec![draw.of(4, &plan.shape.producers).0])),
+        timestamp: Some(draw.of(5, &[shifted(-1), shifted(-120), shifted(-1_200), shifted(1)])),
+        ..of_all.clone()
+    });
+    [of_all].into_iter().chain(of_one).collect()
+}
+
+/// Adds scenario steps that produce records with the key of `record`: a first value, sometimes a second value, and
+/// usually a final tombstone.
+fn write_and_delete(draw: Draw, record: Produce, plan: &mut Plan<'_>) {
+    let key = record.key.clone().unwrap_or_default();
+    let values = [
+        Some(format!("{key}a")),
+        draw.one_in(0, 3).then(|| format!("{key}b")),
+        draw.in_ten(1, 7).then(|| Produce::NULL.to_owned()),
+    ];
+    let mut at = 0;
+    for (index, value) in values.into_iter().flatten().enumerate() {
+        at += draw.between(2 + index, 1, plan.window.millis() / 3);
+        plan.planned.push((millis(at), Step::Produce(Produce { value: Some(value), ..record.clone() })));
+    }
+}

@@ -1,0 +1,286 @@
+//! Generates the cluster of a random scenario. Every run gets a different random configuration (swarm testing).
+//!
+//! Most settings keep their defaults in most runs. Timeouts are short, so that a run of a few seconds covers what a
+//! real cluster goes through in a day. Some runs have small segments, so that logs roll.
+
+use super::draw::{Draw, Draws, Purpose};
+use super::profile::{AnyProfile, Profile};
+use super::{clients, groups, load, log, quorum, transactions};
+use crate::scenarios::cluster::{Brokers, ClientSpec, Cluster, Disks, JournalWord, Network, TopicSpec};
+use crate::scenarios::words::{Many, Partition, Setting, Span, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+/// A summary of a cluster (brokers, partitions, clients, timeouts), from which the workload and the faults are
+/// generated.
+#[derive(Clone, Debug)]
+pub struct Shape {
+    /// The number of brokers. They are named `broker-0`, `broker-1` and so on.
+    pub brokers: u32,
+    /// Every partition with its replicas, preferred leader first.
+    pub partitions: Vec<(TopicPartition, Vec<i32>)>,
+    /// The smallest `min.insync.replicas` of a topic.
+    pub min_isr: u32,
+    /// The producers, each with its name and whether it uses `acks=all`.
+    pub producers: Vec<(String, bool)>,
+    /// Whether the generated scenario has a second consumer, which repeatedly seeks to the end of a partition.
+    pub second_consumer: bool,
+    /// The members of the consumer group, each with its subscribed topics. Empty in most generated scenarios.
+    pub members: Vec<(String, Many<String>)>,
+    /// The names of the cluster's transactional producers. Most generated scenarios have none.
+    pub transactional: Vec<String>,
+    /// Whether some records have keys, so that the producer chooses their partition.
+    pub has_keys: bool,
+    /// The broker session timeout: `zookeeper.session.timeout.ms`, or `broker.session.timeout.ms` with KRaft.
+    pub session: Micros,
+    /// The brokers' `replica.lag.time.max.ms`.
+    pub lag: Micros,
+    /// The longer of two broker timeouts: `replica.socket.timeout.ms` and `controller.socket.timeout.ms`.
+    pub socket: Micros,
+    /// The brokers' `request.timeout.ms`, if it is set explicitly.
+    pub request: Option<Micros>,
+}
+
+impl Shape {
+    /// The names of all brokers.
+    pub fn broker_names(&self) -> Vec<String> {
+        (0..self.brokers).map(broker).collect()
+    }
+}
+
+/// The name of the optional second consumer of a generated scenario, which repeatedly seeks to the end of a partition.
+pub const CONSUMER: &str = "consumer-2";
+
+/// Returns the node name of the broker with this id, such as `broker-0`.
+pub fn broker(id: u32) -> String {
+    format!("broker-{id}")
+}
+
+pub(super) fn millis(number: u64) -> Micros {
+    Micros(number * 1000)
+}
+
+pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) {
+    table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is generated only once");
+}
+
+/// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
+pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+    cluster_for(draws, era, profile.into())
+}
+
+pub(super) fn cluster_for(draws: &Draws, era: &Era, profile: AnyProfile) -> (Cluster, Shape) {
+    let (mut cluster, mut shape) = drawn(draws, era, profile.base());
+    match profile {
+        AnyProfile::Basic(_) => {}
+        AnyProfile::Log => log::vary_cluster(draws, era, &mut cluster, &mut shape),
+        AnyProfile::Load => load::vary_cluster(draws, era, &mut cluster, &mut shape),
+    }
+    if !matches!(profile, AnyProfile::Basic(_)) {
+        wait_longer(&mut cluster);
+    }
+    quorum::adapt_cluster(&mut cluster, era, profile.base());
+    (cluster, shape)
+}
+
+fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+    let draw = draws.about(Purpose::Shape, 0);
+    let brokers = draw.weighed(0, &[(2u32, 2), (3, 6), (4, 2), (5, 1)]);
+    let (mut settings, mut shape) = broker_settings(draws.about(Purpose::BrokerSettings, 0), brokers);
+    let mut topics = Table::default();
+    // The fault profile `groups` gets a second topic more often than other profiles do. A second topic lets the members
+    // of a consumer group have different subscriptions.
+    let second = if profile == Profile::Groups { 4 } else { 1 };
+    for (index, name) in ["t", "u"].into_iter().take(draw.weighed(1, &[(1, 4), (2, second)])).enumerate() {
+        let (spec, min_isr) = topic(draws, profile, index as u32, brokers);
+        for (number, replicas) in spec.assignment.iter().flatten().enumerate() {
+            shape.partitions.push((TopicPartition::new(name, number as i32), replicas.clone()));
+        }
+        shape.min_isr = shape.min_isr.min(min_isr);
+        topics.add(name.to_owned(), spec).expect("topic names are unique");
+    }
+    let unclean = draw.one_in(2, 5);
+    set(&mut settings, "unclean.leader.election.enable", unclean);
+    let network = Network {
+        latency: draw.weighed(3, &[(None, 3), (Some(200), 1), (Some(5_000), 1)]).map(|us| Span(Micros(us))),
+        jitter: draw
+            .weighed(4, &[(None, 3), (Some(5_000), 2), (Some(20_000), 2), (Some(100_000), 1)])
+            .map(|us| Span(Micros(us))),
+        bandwidth: None,
+    };
+    let controller_at = draw.up_to(5, u64::from(brokers) - 1) as u32;
+    let mut cluster = Cluster {
+        controllers: None,
+        features: Table::default(),
+        initial_controllers: None,
+        controller: Default::default(),
+        controller_at: (controller_at > 0).then(|| broker(controller_at)),
+        brokers: Brokers(Table((0..brokers).map(|id| (broker(id), Table::default())).collect())),
+        settings,
+        topics,
+        network,
+        disks: disks(draws, profile),
+        consumers: ClientSpec::default(),
+        clients: clients_of(draws, era, &mut shape),
+        eras: Table::default(),
+    };
+    match profile {
+        Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),
+        Profile::Clients => clients::vary(draws, era, &mut cluster.clients, &mut shape),
+        Profile::Transactions => transactions::add(draws, era, &mut cluster, &mut shape),
+        _ => return (cluster, shape),
+    }
+    wait_longer(&mut cluster);
+    (cluster, shape)
+}
+
+/// Makes empty fetches less frequent, by raising `replica.fetch.wait.max.ms` and the consumers' `fetch.max.wait.ms`.
+/// Test runs with the fault profiles `groups`, `clients`, `transactions`, `log` and `load` are long, and would
+/// otherwise simulate mostly empty fetches.
+fn wait_longer(cluster: &mut Cluster) {
+    set(&mut cluster.settings, "replica.fetch.wait.max.ms", 1_000);
+    let consumers = cluster.clients.0.iter_mut().filter(|(name, _)| name.starts_with("consumer-"));
+    consumers.for_each(|(_, spec)| set(&mut spec.settings, "fetch.max.wait.ms", 4_000));
+}
+
+fn broker_settings(draw: Draw, brokers: u32) -> (Table<Setting>, Shape) {
+    let mut settings = Table::default();
+    if draw.one_in(0, 4) {
+        set(&mut settings, "leader.imbalance.check.interval.seconds", draw.between(1, 3, 12));
+    } else {
+        set(&mut settings, "auto.leader.rebalance.enable", false);
+    }
+    let session = draw.of(2, &[2_000, 3_000, 4_000, 6_000]);
+    set(&mut settings, "zookeeper.session.timeout.ms", session);
+    let lag = draw.of(3, &[1_500, 2_000, 3_000, 5_000, 10_000, 20_000]);
+    set(&mut settings, "replica.lag.time.max.ms", lag);
+    let socket = draw.of(4, &[1_500, 2_000, 5_000, 10_000]);
+    set(&mut settings, "replica.socket.timeout.ms", socket);
+    set(&mut settings, "controller.socket.timeout.ms", socket);
+    // Vary the brokers' `request.timeout.ms`. It decides how long the controller waits for a response before it resends
+    // the request on a new connection.
+    let request = draw.weighed(10, &[(None, 2), (Some(1_500), 2), (Some(4_000), 1)]);
+    if let Some(request) = request {
+        set(&mut settings, "request.timeout.ms", request);
+    }
+    if draw.one_in(9, 2) {
+        set(&mut settings, "controlled.shutdown.retry.backoff.ms", 500);
+    }
+    if draw.one_in(5, 4) {
+        set(&mut settings, "num.replica.fetchers", 2);
+    }
+    if let Some(interval) = draw.weighed(6, &[(None, 3), (Some(500u32), 1), (Some(60_000), 1)]) {
+        set(&mut settings, "replica.high.watermark.checkpoint.interval.ms", interval);
+    }
+    if draw.one_in(7, 4) {
+        set(&mut settings, "replica.fetch.max.bytes", draw.of(8, &[100, 300, 1_000]));
+    }
+    let (session, lag, socket) = (millis(session), millis(lag), millis(socket));
+    let request = request.map(millis);
+    let (partitions, producers) = (Vec::new(), Vec::new());
+    let second_consumer = false;
+    (
+        settings,
+        Shape {
+            brokers,
+            partitions,
+            min_isr: u32::MAX,
+            producers,
+            second_consumer,
+            members: Vec::new(),
+            transactional: Vec::new(),
+            has_keys: false,
+            session,
+            lag,
+            socket,
+            request,
+        },
+    )
+}
+
+fn disks(draws: &Draws, profile: Profile) -> Disks {
+    let strict = profile.has_power_failures() && draws.about(Purpose::Shape, 1).one_in(0, 3);
+    let journal = if strict { JournalWord::Strict } else { JournalWord::InOrder };
+    Disks { journal, ..Disks::default() }
+}
+
+fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpec, u32) {
+    let draw = draws.about(Purpose::TopicSettings, index);
+    let most = u64::from(brokers.min(4));
+    let factor = draw.weighed(0, &[(2, 4), (3, 6), (4, 1)]).min(most);
+    let partitions = draw.weighed(1, &[(1, 4), (2, 2), (3, 1)]);
+    let all: Vec<i32> = (0..brokers as i32).collect();
+    let mut assignment = Vec::new();
+    for number in 0..partitions {
+        let order = draws.about(Purpose::Assignment, index * 16 + number).shuffled(0, &all);
+        assignment.push(order[..factor as usize].to_vec());
+    }
+    let mut settings = Table::default();
+    // Choose `min.insync.replicas=1` less often if the fault profile tests power loss. With that value, Kafka does not
+    // guarantee that records survive a power loss. The scenario would then normally contain no power loss.
+    let alone = if profile.has_power_failures() { 1 } else { 3 };
+    let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
+    if min_isr > 1 {
+        set(&mut settings, "min.insync.replicas", min_isr);
+    }
+    if let Some(bytes) = draw.weighed(3, &[(None, 3), (Some(400u32), 1), (Some(1_000), 1)]) {
+        set(&mut settings, "segment.bytes", bytes);
+    }
+    if profile.has_power_failures() && draw.one_in(4, 6) {
+        set(&mut settings, "flush.messages", draw.of(5, &[1, 3]));
+    }
+    let spec = TopicSpec { assignment: Some(assignment), settings, ..TopicSpec::default() };
+    (spec, min_isr)
+}
+
+/// The `metadata.max.age.ms` of consumers. The default of five minutes is too long: the run would end before a consumer
+/// of a stale leader finds the new leader.
+pub const METADATA_AGE: Micros = Micros::from_millis(10_000);
+
+fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> {
+    let mut clients = Table::default();
+    let draw = draws.about(Purpose::Clients, 0);
+    let acks =
+        [("all", true), ("1", draw.up_to(0, 3) > 0), ("0", draw.one_in(1, 8)), ("all", draw.one_in(2, 4))];
+    for (index, (acks, _)) in acks.into_iter().filter(|(_, is_there)| *is_there).enumerate() {
+        let draw = draws.about(Purpose::Clients, 1 + index as u32);
+        let mut settings = Table::default();
+        set(&mut settings, "acks", acks);
+        set(&mut settings, "request.timeout.ms", draw.of(0, &[1_000, 2_000, 3_000]));
+        // Since Kafka 2.1 a producer retries for two minutes by default (`delivery.timeout.ms`). That is longer than
+        // the test run, so set a shorter timeout.
+        if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
+            set(&mut settings, "delivery.timeout.ms", draw.of(3, &[4_000, 8_000, 12_000]));
+        }
+        let retries = draw.weighed(1, &[(0u32, 1), (1, 1), (5, 3)]);
+        set(&mut settings, "retries", retries);
+        if retries > 0 && draw.one_in(2, 3) {
+            set(&mut settings, "max.in.flight.requests.per.connection", 1);
+        }
+        let name = format!("producer-{}", index + 1);
+        shape.producers.push((name.clone(), acks == "all"));
+        let spec = ClientSpec { settings, ..ClientSpec::default() };
+        clients.add(name, spec).expect("client names are unique");
+    }
+    // Shorten the consumers' `request.timeout.ms`. Before Kafka 2.0 its default is five minutes, which is longer than a
+    // test run.
+    let mut settings = Table::default();
+    set(&mut settings, "request.timeout.ms", 11_000);
+    // Lower the consumers' `metadata.max.age.ms`. A stale leader returns no fetch error. Its consumers therefore find
+    // the new leader only through their periodic metadata refresh.
+    set(&mut settings, "metadata.max.age.ms", METADATA_AGE.0 / 1000);
+    let all = shape.partitions.iter().map(|(partition, _)| Partition(*partition)).collect();
+    let start = crate::scenarios::step::StartWord(kafka::command::StartAt::Earliest);
+    let spec = ClientSpec { assign: Some(Many(all)), from: Some(start), settings, ..ClientSpec::default() };
+    clients.add("consumer-1".to_owned(), spec.clone()).expect("consumer-1 is added only once");
+    shape.second_consumer = draw.one_in(5, 2);
+    if shape.second_consumer {
+        // Start the scenario's second consumer at the end of the log, so that it has to look up the latest offset.
+        let start = crate::scenarios::step::StartWord(kafka::command::StartAt::Latest);
+        let spec = ClientSpec { from: Some(start), ..spec };
+        clients.add(CONSUMER.to_owned(), spec).expect("the second consumer is added only once");
+    }
+    clients
+}

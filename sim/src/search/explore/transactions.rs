@@ -1,0 +1,313 @@
+//! Transactions in a generated scenario: the transactional producers, their workload, and their faults.
+//!
+//! An application begins a transaction, sends to one to three partitions, sometimes sends group offsets, and commits or
+//! aborts. It also calls abort after a commit, which matters only if the commit threw. Often two producers share one
+//! `transactional.id`, and the second takes it over while the first is running or paused. One consumer uses
+//! `read_committed` and another `read_uncommitted`.
+//!
+//! Coordinators fail and move, transaction requests and records are delayed or lost, and producers are killed. At the
+//! end all transactions are closed, and none may hold back the last stable offset ([`LIVENESS`]).
+//!
+//! With the fault profiles `clients` and `everything`, one generated scenario in eight has a transactional application
+//! in addition to its other producers. Group members that commit offsets in transactions are generated in
+//! `transforms.rs`.
+//!
+//! Changes of `transaction.version` are not generated here.
+
+use super::draw::{Draws, Purpose};
+use super::faults::Drawing;
+use super::profile::{FaultKind, Profile, has_transactions};
+use super::settings::{Shape, millis, set};
+use super::workload::Planned;
+use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenarios::step::{Delay, Messages, Produce, SendOffsets, Step};
+use crate::scenarios::words::{Destination, Many, Partition, Role, Span, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::Era;
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
+
+/// The liveness property that is checked only in generated scenarios with transactions: at the end, no transaction
+/// holds back the last stable offset.
+pub const LIVENESS: [&str; 1] = ["stable-offset-arrives"];
+
+/// The largest `transaction.timeout.ms` of a producer.
+const LONGEST: u64 = 20_000;
+
+/// The extra time that the cluster gets to recover at the end of a generated scenario with transactions. In that time
+/// an open transaction can time out, and the coordinator can resend the transaction markers.
+pub const PATIENCE: Micros = Micros::from_millis(LONGEST as i64 + 45_000);
+
+/// The id of the consumer group for which producers commit offsets inside their transactions.
+const GROUP: &str = "w";
+
+/// The maximum number of transactions per application in a generated scenario.
+const MOST: u32 = 14;
+
+/// The only partition of `__transaction_state`. Its leader is the transaction coordinator.
+fn coordinator_partition() -> TopicPartition {
+    TopicPartition::new(TRANSACTION_STATE_TOPIC, 0)
+}
+
+/// Replaces the producers of a cluster with transactional ones, and adds the topics that their coordinators need.
+pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    if !has_transactions(era) {
+        return;
+    }
+    cluster.clients.0.retain(|(name, _)| !name.starts_with("producer-"));
+    shape.producers.clear();
+    let draw = draws.about(Purpose::Transactions, 0);
+    let second = if draw.one_in(9, 2) { "a" } else { "b" };
+    // Choose a transactional id for each producer. The last producer gets none, so that it can send records at any
+    // time, outside of transactions.
+    let ids =
+        [Some("a"), Some(second)].into_iter().chain(draw.one_in(10, 3).then_some(Some("c"))).chain([None]);
+    add_coordinators(draws, 1, cluster, shape);
+    add_clients(draws, era, ids, cluster, shape);
+}
+
+/// Adds a transactional producer to some generated scenarios whose fault profile is not `transactions`. Returns whether
+/// it added one.
+pub(super) fn mix_in(
+    draws: &Draws,
+    era: &Era,
+    profile: Profile,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+) -> bool {
+    let is_one = matches!(profile, Profile::Clients | Profile::Everything)
+        && has_transactions(era)
+        && draws.about(Purpose::Transactions, 0).one_in(11, 8);
+    if is_one {
+        add_one_producer(draws, era, cluster, shape);
+    }
+    is_one
+}
+
+/// Adds one transactional producer to a cluster, and keeps the existing producers. `__transaction_state` and
+/// `__consumer_offsets` get three replicas if there are enough brokers, because injected faults may make a broker lose
+/// data.
+pub(super) fn add_one_producer(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    add_coordinators(draws, 3, cluster, shape);
+    add_clients(draws, era, [Some("a")].into_iter(), cluster, shape);
+}
+
+/// Adds the topics `__transaction_state` and `__consumer_offsets` to a generated cluster. The replication factor of
+/// each is random, at least `least`, and capped at the number of brokers.
+fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &Shape) {
+    let draw = draws.about(Purpose::Transactions, 0);
+    let brokers: Vec<i32> = (0..shape.brokers as i32).collect();
+    for (index, topic) in [TRANSACTION_STATE_TOPIC, OFFSETS_TOPIC].into_iter().enumerate() {
+        let factor = draw.weighed(4 * index, &[(1usize, 1), (2, 3), (3, 5)]).max(least).min(brokers.len());
+        let replicas = draw.shuffled(4 * index + 1, &brokers)[..factor].to_vec();
+        let mut settings = Table::default();
+        set(&mut settings, "cleanup.policy", "compact");
+        set(&mut settings, "unclean.leader.election.enable", false);
+        if factor == 3 && draw.one_in(4 * index + 2, 2) {
+            set(&mut settings, "min.insync.replicas", 2);
+        }
+        let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
+        cluster
+            .topics
+            .add(topic.to_owned(), spec)
+            .expect("no generated scenario already has a topic with this name");
+    }
+    let interval = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
+    set(&mut cluster.settings, interval, draw.of(8, &[1_000, 3_000]));
+}
+
+/// Adds one producer to a generated cluster for each transactional id in `ids` (`None` adds a non-transactional
+/// producer). Also switches the first consumer to `read_committed`, and adds a `read_uncommitted` consumer.
+fn add_clients(
+    draws: &Draws,
+    era: &Era,
+    ids: impl Iterator<Item = Option<&'static str>>,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+) {
+    for (index, id) in ids.enumerate() {
+        let draw = draws.about(Purpose::Transactions, 1 + index as u32);
+        let mut settings = Table::default();
+        match id {
+            Some(id) => {
+                set(&mut settings, "transactional.id", id);
+                set(&mut settings, "transaction.timeout.ms", draw.of(0, &[5_000, 10_000, LONGEST]));
+            }
+            None => set(&mut settings, "acks", "all"),
+        }
+        set(&mut settings, "request.timeout.ms", draw.of(1, &[1_000, 2_000, 5_000]));
+        if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
+            set(&mut settings, "delivery.timeout.ms", draw.of(2, &[6_000, 8_000, 12_000]));
+        }
+        if let Some(retries) = draw.weighed(3, &[(None, 2), (Some(1), 2), (Some(5), 1)]) {
+            set(&mut settings, "retries", retries);
+        }
+        let name = format!("producer-{}", shape.producers.len() + 1);
+        shape.producers.push((name.clone(), true));
+        shape.transactional.extend(id.map(|_| name.clone()));
+        let spec = ClientSpec { settings, ..ClientSpec::default() };
+        cluster.clients.add(name, spec).expect("producer names are unique");
+    }
+    let first = cluster.clients.0.iter_mut().find(|(name, _)| name == "consumer-1");
+    let (_, committed) = first.expect("every generated scenario has consumer-1");
+    let all = committed.clone();
+    set(&mut committed.settings, "isolation.level", "read_committed");
+    cluster.clients.add("consumer-3".to_owned(), all).expect("consumer-3 is added only once");
+}
+
+/// Generates the transactions that applications run during the period of fault injection.
+pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
+    let mut planned = Vec::new();
+    for (index, name) in shape.transactional.iter().enumerate() {
+        let by = || Many(vec![name.clone()]);
+        let draw = draws.about(Purpose::Transactions, 10 + index as u32);
+        // The first transactional producer calls `initTransactions()` within 200 ms, and the others may call it later.
+        // A later producer with the same transactional id fences the first.
+        let latest = if index == 0 { 200 } else { window.0 / 1000 * 2 / 3 };
+        let mut now = millis(draw.up_to(0, latest));
+        planned.push((now, Step::Init(by())));
+        if index == 0 && draw.one_in(1, 2) {
+            // Restart the first transactional producer. It initializes transactions again, and so takes its
+            // transactional id back if another producer has taken it over.
+            let (at, node) =
+                (millis(draw.between(2, window.0 / 3000, window.0 / 1000)), Role::Node(name.clone()));
+            planned.extend([Step::Kill(node.clone()), Step::Restart(node)].map(|step| (at, step)));
+            planned.push((at + millis(1), Step::Init(by())));
+        }
+        for number in 0..MOST {
+            let draw = draws.about(Purpose::Transactions, 100 * (1 + index as u32) + number);
+            now = now + millis(draw.of(0, &[2, 30, 300, 1_500]));
+            if now >= window {
+                break;
+            }
+            planned.push((now, Step::Begin(by())));
+            let count = draw.between(1, 1, 3).min(shape.partitions.len() as u64) as usize;
+            for (place, (partition, _)) in draw.shuffled(2, &shape.partitions)[..count].iter().enumerate() {
+                now = now + millis(draw.of(3 + place, &[1, 1, 20, 400]));
+                let values = 0..=draw.up_to(6 + place, 1);
+                let letter = char::from(b'a' + index as u8);
+                let values = values.map(|record| format!("{letter}{}-{place}{record}", number + 1)).collect();
+                planned.push((now, Step::Produce(produce(name, *partition, values))));
+            }
+            if draw.one_in(9, 3) {
+                let (partition, _) = &shape.partitions[0];
+                let offset = 100 * (index as i64 + 1) + i64::from(number);
+                let offsets = Some(Table(vec![(partition.to_string(), offset)]));
+                let sent = SendOffsets { by: name.clone(), of: None, group: Some(GROUP.to_owned()), offsets };
+                planned.push((now, Step::SendOffsets(sent)));
+            }
+            // Wait a random time before ending the transaction. The longest wait can exceed `transaction.timeout.ms`.
+            now = now + millis(draw.weighed(10, &[(2, 6), (100, 4), (1_500, 3), (12_000, 1)]));
+            if !draw.one_in(11, 3) {
+                planned.push((now, Step::Commit(by())));
+            }
+            planned.push((now, Step::Abort(by())));
+        }
+    }
+    planned
+}
+
+fn produce(by: &str, partition: TopicPartition, values: Vec<String>) -> Produce {
+    Produce {
+        to: Destination(partition),
+        value: None,
+        values: Some(values),
+        count: None,
+        size: None,
+        acks: None,
+        by: Some(by.to_owned()),
+        key: None,
+        every: None,
+    }
+}
+
+/// The APIs that transactions use. Each has a weight that says how often its requests are chosen to be delayed or
+/// dropped.
+const TRANSACTION_APIS: [(&str, u32); 7] = [
+    ("Produce", 5),
+    ("WriteTxnMarkers", 5),
+    ("EndTxn", 5),
+    ("AddPartitionsToTxn", 2),
+    ("InitProducerId", 2),
+    ("TxnOffsetCommit", 1),
+    ("AddOffsetsToTxn", 1),
+];
+
+impl Drawing<'_> {
+    /// Generates a fault that disrupts transactions: the transaction coordinator fails, requests or responses are
+    /// delayed or dropped, or a producer is paused.
+    pub(super) fn transaction_fault(&mut self, kind: FaultKind) {
+        let draw = self.draw;
+        match kind {
+            FaultKind::TransactionCoordinatorGoes => {
+                let coordinator = Role::Leader(coordinator_partition());
+                match draw.up_to(7, 4) {
+                    0 => self.now(Step::Pause(coordinator)),
+                    1 => self.now(Step::ExpireSession(coordinator)),
+                    2 => self.now(Step::Shutdown(coordinator)),
+                    _ => self.now(Step::Kill(coordinator)),
+                }
+                let back = self.away(5);
+                self.resume_all(back);
+                self.restart_all(back);
+                if draw.one_in(8, 2) {
+                    let elect = Step::ElectPreferred(Many(vec![Partition(coordinator_partition())]));
+                    self.operate(back + millis(2_000), coordinator_partition(), elect);
+                }
+            }
+            FaultKind::LateInTransaction => {
+                let messages =
+                    self.messages(Some(draw.weighed(4, &TRANSACTION_APIS)), None, None, draw.one_in(5, 3));
+                let name =
+                    messages.name.clone().expect("the message filter from `messages` always has a name");
+                let count = draw.weighed(6, &[(Some(1), 4), (Some(2), 3), (None, 1)]);
+                let messages = Messages { count, ..messages };
+                match draw.up_to(7, 4) {
+                    0 => self.now(Step::Drop(messages)),
+                    1 | 2 => {
+                        let by = Span(millis(draw.of(8, &[50, 1_200, 3_000, 8_000])));
+                        self.now(Step::Delay(Delay::of(messages, by)));
+                    }
+                    _ => self.now(Step::Hold(messages)),
+                }
+                self.later(self.lasts(9) + millis(1_000), Step::Release(name));
+            }
+            FaultKind::ProducerStandsStill => {
+                let producer = Role::Node(draw.of(4, &self.shape.producers).0);
+                self.now(Step::Pause(producer.clone()));
+                self.later(self.away(5), Step::Resume(producer));
+            }
+            other => unreachable!("{other:?} is not a transaction fault"),
+        }
+    }
+}
+
+/// Returns the steps that resume all transactional producers and abort their open transactions.
+pub fn settle(shape: &Shape) -> Vec<Step> {
+    let all = || shape.transactional.iter();
+    let resume = all().map(|name| Step::Resume(Role::Node(name.clone())));
+    resume.chain(all().map(|name| Step::Abort(Many(vec![name.clone()])))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::explore::plan;
+
+    #[test]
+    fn some_plans_of_clients_and_of_everything_have_transactions() {
+        for (release, profile, expected) in [
+            ("3.9", Profile::Clients, 3),
+            ("3.9", Profile::Everything, 3),
+            ("3.9", Profile::Elections, 0),
+            ("0.10.2", Profile::Clients, 0),
+        ] {
+            let era = Era::parse(release).expect("a release");
+            let plans = (1..20).map(|seed| plan::draw(&era, &[], profile, seed).scenario);
+            let with = plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Begin(_))));
+            assert_eq!(with.count(), expected, "{release} {profile}");
+        }
+    }
+}

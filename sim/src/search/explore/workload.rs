@@ -1,0 +1,111 @@
+//! Generates the workload of a random test. Every partition gets a stream of records with distinct values. Single
+//! records are also sent close to the times of the faults.
+
+use super::draw::{Draws, Purpose};
+use super::settings::{CONSUMER, Shape};
+use crate::scenarios::step::{Consume, Produce, StartWord, Step};
+use crate::scenarios::words::{Destination, Many, Partition, Span};
+use kafka::command::StartAt;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+/// A step of a generated scenario, such as sending a record, and the time at which the step runs.
+pub type Planned = (Micros, Step);
+
+/// The maximum number of records that the generated workload sends at regular intervals to one partition.
+const MOST_RECORDS: u64 = 40;
+
+/// Returns a `produce` step whose record values are not yet set. `which` selects one of the scenario's producers, and
+/// `to` is an index into the scenario's partitions.
+pub fn produce(shape: &Shape, which: usize, to: usize) -> Produce {
+    let (partition, _) = &shape.partitions[to];
+    // If the generated scenario uses record keys, one `produce` step in three gets a key. The producer then chooses the
+    // partition.
+    let key = (shape.has_keys && (which + to).is_multiple_of(3)).then(|| format!("k{}", which % 4));
+    let to = if key.is_some() { TopicPartition::any_of(partition.topic.name()) } else { *partition };
+    Produce {
+        to: Destination(to),
+        value: None,
+        values: None,
+        count: None,
+        size: None,
+        acks: None,
+        by: Some(writer(shape, which)),
+        key,
+        every: None,
+    }
+}
+
+/// Returns the name of the producer that sends a generated record. Chooses a non-transactional producer if there is
+/// one, because it does not need an open transaction to send.
+fn writer(shape: &Shape, which: usize) -> String {
+    let names = shape.producers.iter().map(|(name, _)| name);
+    let writers: Vec<&String> = names.clone().filter(|name| !shape.transactional.contains(name)).collect();
+    let writers = if writers.is_empty() { names.collect() } else { writers };
+    writers[which % writers.len()].clone()
+}
+
+/// Generates the records that producers send while faults are being injected. This includes single records that are
+/// sent close to the times of the faults (`moments`).
+pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
+    let mut planned = Vec::new();
+    // In half of the test runs, the stream has at most five records for each partition. Many leader election bugs
+    // appear only when few records are written.
+    let most = draws.about(Purpose::Workload, 900).weighed(0, &[(MOST_RECORDS, 3), (5, 1), (2, 1), (1, 1)]);
+    for to in 0..shape.partitions.len() {
+        let draw = draws.about(Purpose::Workload, to as u32);
+        let every = draw.of(0, &[100_000, 250_000, 400_000, 700_000, 1_500_000]);
+        let count = (window.0 / every).clamp(most.min(3), most);
+        let letter = char::from(b'a' + to as u8);
+        let values = (1..=count).map(|number| format!("{letter}{number}")).collect();
+        let by = draw.up_to(1, 7) as usize;
+        let begins = draw.up_to(2, 300) * 1000;
+        if draw.one_in(3, 4) {
+            // For one partition in four, start the workload with a batch of three records.
+            let values = Some(batch(&format!("{letter}0")));
+            planned.push((Micros(begins), Step::Produce(Produce { values, ..produce(shape, by, to) })));
+        }
+        let step =
+            Produce { values: Some(values), every: Some(Span(Micros(every))), ..produce(shape, by, to) };
+        planned.push((Micros(begins + 1000), Step::Produce(step)));
+    }
+    for (index, moment) in moments.iter().enumerate() {
+        let draw = draws.about(Purpose::Workload, 1000 + index as u32);
+        for number in 0..draw.up_to(0, 3) as usize {
+            let place = 1 + 4 * number;
+            let to = draw.up_to(place, shape.partitions.len() as u64 - 1) as usize;
+            let value = format!("x{}", 1 + index * 4 + number);
+            let by = draw.up_to(place + 1, 7) as usize;
+            let at = (moment.0 + draw.up_to(place + 2, 1_500) * 1000).saturating_sub(500_000);
+            let step = if draw.one_in(place + 3, 4) {
+                Produce { values: Some(batch(&value)), ..produce(shape, by, to) }
+            } else {
+                Produce { value: Some(value), ..produce(shape, by, to) }
+            };
+            planned.push((Micros(at), Step::Produce(step)));
+        }
+    }
+    planned.extend(ends(draws, shape, window));
+    planned
+}
+
+/// Returns three distinct record values for one batch: `value` itself, and `value` with the suffixes `+` and `++`.
+pub fn batch(value: &str) -> Vec<String> {
+    ["", "+", "++"].map(|more| format!("{value}{more}")).to_vec()
+}
+
+/// Generates scenario steps in which a consumer repeatedly seeks to the end of a partition. Returns no steps unless the
+/// generated scenario has a second consumer for this purpose.
+fn ends(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
+    if !shape.second_consumer {
+        return Vec::new();
+    }
+    let draw = draws.about(Purpose::Workload, 901);
+    let every = draw.of(0, &[150_000, 400_000, 1_000_000]);
+    let (of, _) = shape.partitions[draw.up_to(1, shape.partitions.len() as u64 - 1) as usize];
+    let start = Some(StartWord(StartAt::Latest));
+    let consume = Consume { by: Some(CONSUMER.to_owned()), from: Many(vec![Partition(of)]), start };
+    let from = draw.up_to(2, window.0 / 2);
+    let count = ((window.0 - from) / every).min(MOST_RECORDS);
+    (0..count).map(|number| (Micros(from + number * every), Step::Consume(consume.clone()))).collect()
+}

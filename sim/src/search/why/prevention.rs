@@ -1,0 +1,237 @@
+//! The changes to a test case that prevent the known flaws of [`super::known`].
+
+use super::case::Case;
+use super::change::{has_quorum, rules_of};
+use crate::scenarios::cluster::JournalWord;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::step::{DiskStep, Fault, Step, When};
+use crate::scenarios::words::{Role, Setting, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::{Era, Release};
+
+/// Changes the test case to prevent the known Kafka bug `page-cache`. Each broker flushes its page cache just before
+/// its machine loses power. The run stays the same up to that point.
+///
+/// The flush also hides other bugs that depend on the loss of unflushed records. An example is a log recovery that
+/// accepts a partial record. The flush does not hide a bug that truncates an intact log.
+pub(super) fn written_back(case: &Case) -> Option<Case> {
+    if keeps_eligible(case) { None } else { written_back_by(case, false) }
+}
+
+/// Changes the test case so that each broker flushes its page cache before a power loss (see [`written_back`]). Returns
+/// `None` unless the cluster uses eligible leader replicas.
+pub(super) fn last_leader_written_back(case: &Case) -> Option<Case> {
+    if keeps_eligible(case) { written_back_by(case, false) } else { None }
+}
+
+/// Returns whether the test case's cluster uses eligible leader replicas (KIP-966), which is assumed for KRaft clusters
+/// from Kafka 4.1 on. The function recognizes those releases by a fix that came with 4.1: the controller elects the
+/// last known leader only if that broker is unfenced (KAFKA-19522).
+fn keeps_eligible(case: &Case) -> bool {
+    has_quorum(case) && rules_of(case).values().contains(&("last-known-leader", "if-alive"))
+}
+
+/// Like [`written_back`], but for the controllers of a KRaft quorum: makes them flush the page cache before each power
+/// loss. This change would also hide a bug in which a controller acknowledges records that it has not flushed.
+pub(super) fn metadata_written_back(case: &Case) -> Option<Case> {
+    written_back_by(case, true)
+}
+
+fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
+    let has_quorum = has_quorum(case);
+    let mut count = 0;
+    let steps = replace_steps(&case.plan.steps, &mut |step| match step {
+        Step::PowerOff(off) if (has_quorum && is_controller(&off.node)) == controllers => {
+            count += 1;
+            let written = Step::Disk(DiskStep { at: off.node.clone(), fault: Fault::WrittenBack });
+            vec![written, step.clone()]
+        }
+        step => vec![step.clone()],
+    });
+    (count > 0).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+}
+
+/// Returns a copy of the test case in which any flush makes all earlier file truncations durable. This change also
+/// hides failures that depend on the loss of an unflushed directory entry.
+pub(super) fn with_ordered_journal(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    plan.cluster.disks.journal = JournalWord::InOrder;
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Returns whether `role` names a controller in a KRaft cluster.
+fn is_controller(role: &Role) -> bool {
+    match role {
+        Role::Controller => true,
+        Role::Node(name) => name.starts_with("controller-"),
+        _ => false,
+    }
+}
+
+/// Returns a copy of the test case with a known Kafka bug switched off, or `None` if the bug is already off. `rule` is
+/// the name of the simulator's switch for the bug. `value` selects either a fix that no Kafka release has, or the
+/// behaviour of an older release.
+///
+/// Switching the bug off can hide an unrelated failure only by shifting the timing of the run.
+pub(super) fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
+    let before = rules_of(case);
+    let mut rules = before;
+    rules.set(rule, value).expect("the rule has this value");
+    (rules != before).then(|| case.with(&[(rule.to_owned(), value.to_owned())]))
+}
+
+/// Returns a copy of the test case with a known KRaft bug switched off, or `None` for a ZooKeeper cluster. `rule` is
+/// the name of the simulator's switch for the bug, and `value` is the setting that avoids the bug (see [`with_rule`]).
+pub(super) fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
+    if has_quorum(case) { with_rule(case, rule, value) } else { None }
+}
+
+/// Returns a copy of the test case in which no controller's disk is wiped.
+///
+/// A wipe makes the controller fetch the whole metadata log again. Removing the wipe therefore also hides unrelated
+/// failures that depend on that fetch.
+pub(super) fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
+    let has_quorum = has_quorum(case);
+    let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
+    without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
+}
+
+/// Returns a copy of the test case without the steps that match `is_removed`. Returns `None` if no step matches.
+///
+/// Callers remove steps to prevent a known Kafka bug. This also hides any other failure that needs those steps.
+pub(super) fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
+    let steps = replace_steps(&case.plan.steps, &mut |step| {
+        Vec::from_iter((!is_removed(step)).then(|| step.clone()))
+    });
+    (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+}
+
+/// Prevents the known Kafka bug `overtaken-parts`, in which a later batch is written before the parts of a split batch.
+/// Returns a copy of the test case in which each producer with `retries=0` has at most one request in flight. This
+/// change may also hide unrelated failures that depend on when those producers send.
+///
+/// Returns `None` if no scenario step sets `max.message.bytes`, or if there is no producer to change.
+pub(super) fn with_one_in_flight(case: &Case) -> Option<Case> {
+    let limits =
+        |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
+    without_steps(case, limits)?;
+    let mut plan = case.plan.clone();
+    for (_, client) in &mut plan.cluster.clients.0 {
+        if client.settings.get("retries").is_some_and(|Setting(retries)| retries == "0") {
+            client.settings.replace("max.in.flight.requests.per.connection", "1");
+        }
+    }
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Returns a copy of the test case without the steps that delete topics and create them again. This prevents a known
+/// Kafka bug that needs a topic deletion, but also hides any other failure that a deletion causes.
+pub(super) fn without_topic_deletion(case: &Case) -> Option<Case> {
+    let mut deleted: Vec<String> = Vec::new();
+    let steps = replace_steps(&case.plan.steps, &mut |step| match step {
+        Step::DeleteTopic(delete) => {
+            deleted.push(delete.topic.clone());
+            Vec::new()
+        }
+        Step::CreateTopic(create) if deleted.contains(&create.topic) => Vec::new(),
+        step => vec![step.clone()],
+    });
+    (!deleted.is_empty()).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+}
+
+/// Returns a copy of the test case with unclean leader elections disabled. This prevents a known Kafka bug that needs
+/// an unclean election, but also hides any other failure that such an election causes.
+pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
+    const UNCLEAN: &str = "unclean.leader.election.enable";
+    let mut plan = case.plan.clone();
+    plan.cluster.settings.replace(UNCLEAN, "false");
+    for (_, topic) in &mut plan.cluster.topics.0 {
+        topic.settings.0.retain(|(name, _)| name != UNCLEAN);
+    }
+    plan.steps = replace_steps(&plan.steps, &mut |step| match step {
+        Step::ElectUnclean(_) => Vec::new(),
+        Step::Set(set) if set.settings.get(UNCLEAN).is_some() => Vec::new(),
+        step => vec![step.clone()],
+    });
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Returns `Some(case)` if the test case uses transactions, that is, if one of its clients has a `transactional.id`.
+/// Otherwise returns `None`.
+pub(super) fn with_transactions(case: &Case) -> Option<&Case> {
+    let mut clients = case.plan.cluster.clients.0.iter();
+    clients.any(|(_, client)| client.settings.get("transactional.id").is_some()).then_some(case)
+}
+
+/// Returns whether the test case is certain to bump the producer epoch for every transaction. This requires that all
+/// nodes run Kafka 4.0 or later, and that the scenario does not set `transaction.version`.
+pub(super) fn has_own_epochs(case: &Case) -> bool {
+    let cluster = &case.plan.cluster;
+    case.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
+        && cluster.features.get("transaction.version").is_none()
+        && cluster.eras.is_empty()
+}
+
+/// Values for `request.timeout.ms` and `delivery.timeout.ms` that are too long to expire during a run. The delivery
+/// timeout must be longer than the request timeout.
+const LONG_TIMEOUTS: (&str, &str) = ("600000", "1200000");
+
+/// Returns whether a request can time out during a run with these settings. That is the case unless
+/// `request.timeout.ms` is already set to the very long value in `LONG_TIMEOUTS`.
+fn can_time_out(settings: &Table<Setting>) -> bool {
+    settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != LONG_TIMEOUTS.0)
+}
+
+/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks. As a
+/// side effect, this prevents unrelated failures that depend on a producer timing out.
+pub(super) fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    let has_delivery =
+        default_of(ConfigKind::Producer, &Era::of(case.release), "delivery.timeout.ms").is_some();
+    let mut count = 0;
+    for (_, client) in &mut plan.cluster.clients.0 {
+        let own = &mut client.settings;
+        if own.get("transactional.id").is_some() && can_time_out(own) {
+            own.replace("request.timeout.ms", LONG_TIMEOUTS.0);
+            if has_delivery {
+                own.replace("delivery.timeout.ms", LONG_TIMEOUTS.1);
+            }
+            count += 1;
+        }
+    }
+    (count > 0).then(|| Case { plan, ..case.clone() })
+}
+
+/// Gives brokers a very long request timeout, so that coordinators do not resend transaction markers. As a side effect,
+/// this prevents unrelated failures that depend on a broker or controller timing out.
+pub(super) fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
+    let mut plan = with_transactions(case)?.plan.clone();
+    if !can_time_out(&plan.cluster.settings) {
+        return None;
+    }
+    plan.cluster.settings.replace("request.timeout.ms", LONG_TIMEOUTS.0);
+    Some(Case { plan, ..case.clone() })
+}
+
+/// Returns a copy of the test case in which a change of Kafka's behaviour is undone. The behaviour named `rule` is set
+/// back from its newer value (`now`) to its older value (`before`). Returns `None` if the test case does not use the
+/// newer value.
+pub(super) fn with_rule_reverted(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
+    let is_so = rules_of(case).values().into_iter().any(|(name, value)| name == rule && value == now);
+    if is_so { with_rule(case, rule, before) } else { None }
+}
+
+/// Replaces each step, including those nested in `when` steps, with the steps that the callback `with` returns for it.
+pub(super) fn replace_steps(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<Step>) -> Vec<Step> {
+    let mut all = Vec::new();
+    for step in steps {
+        match step {
+            Step::When(when) => {
+                let steps = replace_steps(&when.steps, with);
+                all.push(Step::When(When { steps, ..when.clone() }));
+            }
+            step => all.extend(with(step)),
+        }
+    }
+    all
+}

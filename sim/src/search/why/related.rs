@@ -1,0 +1,113 @@
+//! Selects the logged events that led up to the violation of a correctness property. Examples are leader changes, votes
+//! and the outcomes of transactions.
+//!
+//! A violation is often detected long after the decision that led to it, such as a leader election. Following messages
+//! backwards from the violation does not reach that decision. This module therefore selects the events that concern the
+//! same partition or consumer group as the violation.
+
+use super::scope::Scope;
+use crate::observers::checkers::Violation;
+use crate::observers::trace::Zoom;
+use crate::observers::trace::kept::Kept;
+use crate::observers::trace::recorder::{Entry, Line};
+use kafka::command::TransactionCall;
+use kafka::ids::TopicPartition;
+use kafka::note::value::Value;
+use kafka::transaction::records::TransactionState;
+
+/// The kinds of recorded events that show the leader, the ISR and the high watermark of a partition.
+const OF_PARTITION: &[&str] = &[
+    "BecameLeader",
+    "LeaderAndIsrWritten",
+    "PartitionChanged",
+    "IsrProposed",
+    "IsrShrunk",
+    "IsrExpanded",
+    "IsrChangeRefused",
+    "PartitionFailed",
+    "Stopped",
+];
+/// The kinds of recorded events that show KRaft quorum elections, and the loss of data on a voter.
+const OF_QUORUM: &[&str] =
+    &["BecameMember", "VotersChanged", "SnapshotUnreadable", "TruncationRefused", "Exited"];
+/// The kinds of recorded events that show the members and the coordinator of a group.
+const OF_GROUP: &[&str] =
+    &["MemberRemoved", "RebalanceBegan", "GenerationBegan", "DealsOut", "PollTimedOut", "Waits"];
+
+/// The explanation of a failure includes at most this many events per subject, such as a partition or a group.
+const MOST: usize = 5;
+
+/// Selects the events that led up to `violation`, such as leader changes. Returns their indexes in `entries`, the run's
+/// event log.
+///
+/// If the violation is about a transactional record, `record` is the index of the event that appended that record.
+pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
+    let partition = violation.partition;
+    let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {
+        let wanted = |line: &Line| {
+            line.zoom == Zoom::Story && line.at <= violation.at && line.facts.iter().any(is_wanted)
+        };
+        (0..entries.len())
+            .filter(|place| matches!(&entries[*place], Entry::Line(line) if wanted(line)))
+            .collect()
+    };
+    let last = |places: &[usize], count: usize| places[places.len().saturating_sub(count)..].to_vec();
+    let of_kinds = |kinds: &[&str]| {
+        last(&places(&|fact| kinds.contains(&fact.kind) && !is_elsewhere(fact, partition)), MOST)
+    };
+    let of_transaction = || {
+        let all = places(&|fact| ends_a_transaction(fact, partition));
+        let Some(record) = record else { return last(&all, MOST) };
+        let (before, after) = all.split_at(all.partition_point(|place| *place < record));
+        [last(before, 3), after.iter().copied().take(MOST).collect()].concat()
+    };
+    match Scope::of(violation.property) {
+        Scope::Quorum => of_kinds(OF_QUORUM),
+        Scope::Groups => of_kinds(OF_GROUP),
+        Scope::Everything if matches!(violation.property, "consumer-progress" | "at-least-once") => {
+            of_kinds(OF_GROUP)
+        }
+        Scope::Transactions if violation.property == "exactly-one-result" => {
+            [of_transaction(), of_kinds(OF_GROUP)].concat()
+        }
+        Scope::Transactions => of_transaction(),
+        Scope::Producers if record.is_some() => of_transaction(),
+        Scope::Replication | Scope::Producers | Scope::Everything => {
+            let high_watermark =
+                places(&|fact| fact.kind == "HighWatermarkAdvanced" && !is_elsewhere(fact, partition));
+            // The resignation of a ZooKeeper-based controller matters if no other controller was elected afterwards.
+            let elected = places(&|fact| fact.kind == "Elected").pop();
+            let resigned = places(&|fact| fact.kind == "Resigned").pop();
+            let resigned = resigned.filter(|place| elected.is_some_and(|elected| elected < *place));
+            [of_kinds(OF_PARTITION), last(&high_watermark, 1), Vec::from_iter(resigned)].concat()
+        }
+    }
+}
+
+/// Returns whether an event in the run's event log concerns a different partition from the given one. An event that
+/// names no partition gives `false`.
+pub(super) fn is_elsewhere(fact: &Kept, partition: TopicPartition) -> bool {
+    match (fact.partition, fact.field("partition")) {
+        (Some(own), _) => own != partition,
+        (None, Some(Value::Text(own))) => **own != *partition.to_string(),
+        (None, _) => false,
+    }
+}
+
+/// Returns whether a logged event is about the end of a transaction, for example a commit, an abort or a timeout. A
+/// coordinator's decision to commit or abort counts only if the transaction includes `partition`.
+fn ends_a_transaction(fact: &Kept, partition: TopicPartition) -> bool {
+    match fact.kind {
+        "StateChanged" => {
+            let name = Value::Text(partition.to_string().into());
+            let has_it = matches!(fact.field("partitions"), Some(Value::List(all)) if all.contains(&name));
+            let decisions = [TransactionState::PrepareCommit, TransactionState::PrepareAbort];
+            has_it && decisions.iter().any(|state| fact.says(state.name()))
+        }
+        "Transaction" => {
+            [TransactionCall::Commit, TransactionCall::Abort].iter().any(|call| fact.says(call.name()))
+        }
+        "TakenOver" | "TimedOut" | "Blocked" | "Loaded" => fact.field("transactional_id").is_some(),
+        kind => kind == "Fenced",
+    }
+}

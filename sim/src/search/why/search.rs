@@ -1,0 +1,572 @@
+//! Finds out why a simulated run fails, by searching for a fix: a change to Kafka's behaviour that makes the run pass.
+//! The fix must also prevent the failure in reruns with different timing (`confirm`).
+//!
+//! 1. A fix applies behaviour changes of later Kafka releases, or prevents known Kafka bugs. Only the parts of Kafka
+//!    that can cause the failure are considered (`scope`).
+//! 2. After the special cases (KIP-447, and known bugs that other fixes hide), fixes are tried in this order:
+//!    - one behaviour change of a later release, or the prevention of one known bug ([`super::known`]);
+//!    - several behaviour changes together;
+//!    - the prevention of known bugs together with behaviour changes, because two bugs may violate the same correctness
+//!      property in one run;
+//!    - an upgrade to a later release, because a behaviour change may need message fields that only that release has.
+//! 3. If several fixes each prevent the failure, the fix that leaves the run unchanged for the longest time is tested
+//!    first. The other fixes also change behaviour that is not at fault.
+//! 4. A property that is checked throughout the run is violated either soon after the injected faults or not at all. A
+//!    rerun is therefore stopped if it has no violation by the time of the original failure plus `AFTERMATH`. This
+//!    skips the idle time at the end, which is most of a run.
+
+use super::case::Case;
+use super::change::{Change, has_quorum, later, rungs, up_to_date};
+use super::confirm::{Schedule, Support, Variation};
+use super::evidence::Evidence;
+use super::failure::NEVER_ENDS;
+use super::fixing_changes::FixingChanges;
+use super::known::{KNOWN, Known};
+use super::scope::Scope;
+use crate::observers::checkers::Violation;
+use crate::scenarios::run::{Budget, Fork, Going, Gone, Onlooker, RunResult};
+use crate::simulation::World;
+use kafka::ids::TopicPartition;
+use kafka::rules::offsets_of_members::OffsetsOfMembers;
+use kafka::rules::{Rule, Rules, Subject};
+use kafka::time::{Micros, Time};
+use std::cell::{Cell, OnceCell, RefCell};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// How many other seeds to find that reproduce a scenario's failure.
+///
+/// The seeds are used to remove unneeded changes from a candidate fix. A change is unneeded if the scenario still
+/// passes without it, with the original seed and all of these seeds.
+pub const ALIKE: usize = 3;
+/// The maximum number of other seeds with which a failing test case is rerun, to find seeds that reproduce its failure.
+pub const NEIGHBOURS: u64 = 16;
+/// When looking for other seeds that reproduce a failure, give up after this many seeds if none has reproduced it.
+const FIRST_NEIGHBOURS: u64 = 5;
+
+/// The maximum number of candidate fixes that are tested for a failing run in each of two categories: upgrades to a
+/// later Kafka release, and combinations of several changes. The limit is low because confirming one fix takes many
+/// reruns.
+const MOST_TESTED: usize = 3;
+
+/// How long a rerun with a candidate fix must continue past the time of the original failure before it counts as
+/// passing. This is long enough for the effects of a fault to appear: sessions expire, lagging replicas leave the ISR,
+/// and groups rebalance.
+const AFTERMATH: Micros = Micros::from_millis(45_000);
+
+/// A rerun still reproduces the original failure if it fails at most this much later, in simulated time.
+const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
+
+/// A function that examines a finished run and names each way in which the run failed, such as each violated
+/// correctness property.
+pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
+
+/// The state of the search for the reason why a scenario run fails. If the run fails in several ways, the search is for
+/// the most severe failure.
+pub struct Search<'a> {
+    pub(super) base: &'a Case,
+    pub(super) left: &'a [&'static str],
+    judge: Judge<'a>,
+    pub(super) budget: Budget,
+    /// The simulated time of the failure whose cause is being searched for, in the original run. `None` if the failure
+    /// is only detected at the end of the run.
+    failed_at: Option<Time>,
+    /// The failure whose cause is being searched for, as the first violation of its correctness property in the run.
+    /// `None` if the failure is of another kind than a property violation.
+    violation: Option<Violation>,
+    /// If set, a violation in another partition does not count as a recurrence of the failure.
+    only_partition: Option<TopicPartition>,
+    /// The progress of the failing run up to its failure. Each entry is a simulated time and the number of events
+    /// handled by then. The list is used to find where a rerun with a candidate fix starts to differ.
+    pub(super) schedule: Schedule,
+    /// Other random seeds with which the failing scenario fails in the same way. They are searched for on first use,
+    /// and then cached.
+    alike: OnceCell<Vec<u64>>,
+    /// The failing scenario is rerun unchanged, but with different timing, to see how reliably it fails. For each
+    /// timing that has been tried, this cache stores whether the failure occurred again.
+    pub(super) recurrences: RefCell<BTreeMap<Variation, bool>>,
+    /// A cache of test results for candidate fixes. Each fix was tested by rerunning the failing scenario with
+    /// different timing. The result is `None` if the reruns did not confirm the fix.
+    tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
+    /// The number of events that reruns may still simulate. At 0 all further reruns are skipped, so the result of the
+    /// search must be discarded.
+    pub(super) events_left: Cell<u64>,
+}
+
+impl<'a> Search<'a> {
+    /// Prepares the search for the cause of one failure of the test case `base`.
+    ///
+    /// `left` names the failures that have no known cause yet. The search is for the first of them. `budget` holds the
+    /// resource limits for each rerun.
+    pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
+        let is_it = |violation: &&Violation| violation.property == left[0];
+        let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
+        let gone = base.watched(budget, &mut |world: &World| {
+            let violations = world.checks.violations();
+            match violations[known..].iter().find(is_it) {
+                Some(violation) => failed_at = Some(violation.at),
+                None => schedule.push((world.now(), world.events())),
+            }
+            known = violations.len();
+            failed_at.is_none()
+        });
+        let violation = gone.and_then(|gone| gone.result.violations.iter().find(is_it).cloned());
+        Search {
+            base,
+            left,
+            judge,
+            budget,
+            failed_at,
+            violation,
+            only_partition: None,
+            schedule,
+            alike: OnceCell::new(),
+            recurrences: RefCell::default(),
+            tested: RefCell::default(),
+            events_left: Cell::new(u64::MAX),
+        }
+    }
+
+    /// Returns how many other seeds were found with which the failing scenario fails in the same way. The search stops
+    /// after [`ALIKE`] such seeds.
+    pub fn alike(&self) -> usize {
+        self.seeds_alike().len()
+    }
+
+    fn seeds_alike(&self) -> &[u64] {
+        self.alike.get_or_init(|| {
+            let mut alike = Vec::new();
+            for more in 1..=NEIGHBOURS {
+                if alike.len() == ALIKE || alike.is_empty() && more > FIRST_NEIGHBOURS {
+                    break;
+                }
+                let seed = self.base.seed.wrapping_add(more);
+                alike.extend(self.fails(&self.base.from_seed(seed), None).then_some(seed));
+            }
+            alike
+        })
+    }
+
+    /// Runs a test case to its end and returns the names of all its failures, or `None` if the case is invalid.
+    pub fn fails_by(&self, case: &Case) -> Option<Vec<&'static str>> {
+        let gone = case.watched(self.budget, &mut |_| true)?;
+        Some((self.judge)(&gone.result))
+    }
+
+    /// Runs a test case, and counts its events. Returns `None` if the case is invalid or no events are left.
+    pub(super) fn rerun(&self, case: &Case, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
+        let left = Some(self.events_left.get()).filter(|left| *left > 0)?;
+        let before = going.from.map_or(0, |fork| fork.world.events());
+        let gone = case.go(Going { budget: self.budget, ..going }, onlooker)?;
+        self.events_left.set(left.saturating_sub(gone.result.world.events() - before));
+        Some(gone)
+    }
+
+    /// Reruns a variant (`case`) of the failing scenario, and returns the names of the rerun's failures. `from`
+    /// optionally gives a saved simulation state to start from, and a seed.
+    ///
+    /// The rerun stops early in two cases:
+    ///
+    /// - The original failure occurs again.
+    /// - The simulated time reaches the time of the original failure plus `longer`. The rerun then counts as passing.
+    fn run_until_decided(
+        &self,
+        case: &Case,
+        from: Option<(&Fork, u64)>,
+        longer: Micros,
+    ) -> Option<Vec<&'static str>> {
+        let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
+        let wanted = self.left[0];
+        let is_wanted = |violation: &Violation| {
+            violation.property == wanted && self.only_partition.is_none_or(|only| only == violation.partition)
+        };
+        let (mut known, mut failed, mut holds) = (0, false, false);
+        let mut onlooker = |world: &World| {
+            let violations = world.checks.violations();
+            failed = violations[known..].iter().any(is_wanted);
+            known = violations.len();
+            holds = world.now() > until;
+            !failed && !holds
+        };
+        let (from, reseed) = from.unzip();
+        let gone = self.rerun(case, Going { from, reseed, ..Going::default() }, &mut onlooker)?;
+        Some(match (failed, holds) {
+            (true, _) => vec![wanted],
+            (false, true) => Vec::new(),
+            (false, false) => {
+                let mut result = gone.result;
+                result.violations.retain(|violation| violation.property != wanted || is_wanted(violation));
+                (self.judge)(&result)
+            }
+        })
+    }
+
+    /// Runs `case`, a modified copy of the failing scenario. Returns whether the failure of the original run occurs
+    /// again.
+    pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
+        self.run_until_decided(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
+    }
+
+    /// Reruns a failing scenario with a candidate fix applied (`case`), and returns true if the original failure no
+    /// longer occurs. Returns false if the rerun never ends, because that does not prove that the failure is gone.
+    fn is_gone(&self, case: &Case) -> bool {
+        self.run_until_decided(case, None, AFTERMATH).is_some_and(|names| {
+            let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
+            ends && !names.contains(&self.left[0])
+        })
+    }
+
+    /// Reruns the failing scenario with a candidate fix (`cure`), such as a behaviour change of a later Kafka release.
+    /// Returns whether the failure is gone.
+    fn holds(&self, cure: &FixingChanges) -> bool {
+        cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
+    }
+
+    /// Returns whether the candidate fix `cure` prevents the failure with every seed that is known to fail. That
+    /// includes the original seed.
+    fn holds_from_other_seeds(&self, cure: &FixingChanges) -> bool {
+        let Some(case) = cure.given_to(self.base) else { return false };
+        self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
+    }
+
+    /// Searches the failing run for evidence that a known Kafka bug was triggered. Returns:
+    ///
+    /// - `Some(Some(sentence))` with a description of the evidence, if it was found;
+    /// - `None` if no evidence was found, so the bug must not be reported as the cause;
+    /// - `Some(None)` if no evidence is needed, because the simulator has a switch that turns the bug off.
+    pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
+        match known.evidence {
+            Evidence::Decision => Some(None),
+            evidence => evidence.find(self.base, self.violation.as_ref(), self.budget).map(Some),
+        }
+    }
+
+    /// Reruns the test case under different timing to confirm that a candidate fix prevents the failure. Returns the
+    /// results of the reruns, or `None` if the fix is not confirmed.
+    pub(crate) fn support(&self, cure: &FixingChanges) -> Option<Support> {
+        if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
+            return support.clone();
+        }
+        let all_fixes = || {
+            let fixed = cure.given_to(self.base)?;
+            let mut rules = up_to_date(&fixed, &later(&fixed));
+            rules.retain(|change| Scope::Everything.depends_on(change.subject()));
+            let fixed = FixingChanges::rules(&rules).given_to(&fixed)?;
+            Some(KNOWN.iter().fold(fixed, |fixed, known| known.without(&fixed).unwrap_or(fixed)))
+        };
+        let support = self.test(cure, &all_fixes);
+        self.tested.borrow_mut().push((cure.clone(), support.clone()));
+        support
+    }
+
+    fn is_confirmed(&self, cure: &FixingChanges) -> bool {
+        self.support(cure).is_some()
+    }
+
+    /// Confirms a fix for a bug that the failing run shows in the partition of its violation. Under other timing, a
+    /// second bug may violate the same property in another partition, which is no reason to reject the fix.
+    fn is_confirmed_in_partition(&self, cure: &FixingChanges) -> bool {
+        let search = Search {
+            only_partition: self.violation.as_ref().map(|violation| violation.partition),
+            events_left: self.events_left.clone(),
+            ..Search::new(self.base, self.left, self.judge, self.budget)
+        };
+        let is_confirmed = search.is_confirmed(cure);
+        self.events_left.set(search.events_left.get());
+        self.tested.borrow_mut().extend(search.tested.take());
+        is_confirmed
+    }
+
+    /// Searches for the cause of a run's failure. Returns the changes to Kafka's behaviour with which the run no longer
+    /// fails, or `None` if none were found.
+    pub fn cure(&self) -> Option<FixingChanges> {
+        let scope = Scope::of(self.left[0]);
+        let mut changes = later(self.base);
+        changes.retain(|change| scope.depends_on(change.subject()));
+        let applies = |known: &&Known| scope.depends_on(known.subject) && known.without(self.base).is_some();
+        let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
+        let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
+        self.by_kip_447(&changes)
+            .or_else(|| self.by_easily_hidden_flaw(&known))
+            .or_else(|| self.by_deleted_records(&changes, &known))
+            .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
+            .or_else(|| self.by_several_flaws(&changes, newest, known))
+    }
+
+    /// Tries to make a failing run pass in one of three ways:
+    ///
+    /// - By applying one behaviour change of a later Kafka release.
+    /// - By preventing one known Kafka bug.
+    /// - By applying several behaviour changes together.
+    fn by_one_or_by_rules(
+        &self,
+        scope: Scope,
+        changes: &[Change],
+        newest: &FixingChanges,
+        known: &[&'static Known],
+    ) -> Option<FixingChanges> {
+        let one_known = || {
+            let cures =
+                known.iter().map(|known| FixingChanges { known: vec![*known], ..FixingChanges::default() });
+            cures.filter(|cure| self.holds(cure)).collect::<Vec<_>>()
+        };
+        let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
+        if changes.is_empty() || !self.holds(newest) {
+            // Even if the scenario still fails with all behaviour changes of later Kafka releases applied, try each
+            // change alone. One release may have fixed the failure, and a later release may have brought it back.
+            let each_rule =
+                || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
+            return self.best(one_known()).or_else(|| self.best(each_rule()));
+        }
+        // With KRaft, try each candidate fix individually. Do not search for the first Kafka release in which the run
+        // passes, because it may pass there by accident. Many KRaft changes shift the timing of the whole run.
+        if has_quorum(self.base) {
+            let one = self.best([one_rule(changes), one_known()].concat());
+            return one.or_else(|| self.by_rules(changes, newest));
+        }
+        // If the run violates a transaction guarantee, first try the candidate fixes that are most likely to be the
+        // real fix: later releases' changes to transactions or producing, and the prevention of known Kafka bugs.
+        //
+        // An unrelated change can hide a transaction bug with every seed, just by making a client faster or slower. For
+        // example, a delayed request may then no longer arrive during the client's next transaction.
+        if scope == Scope::Transactions {
+            let own: Vec<Change> =
+                changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
+            let rule = one_rule(&own).into_iter().find(|cure| self.is_confirmed(cure));
+            if let Some(cure) = rule.or_else(|| self.best(one_known())) {
+                return Some(cure);
+            }
+        }
+        let of_first_release = self.turning_point(changes).and_then(|first| {
+            let rest = changes.iter().skip_while(|change| *change != first);
+            let own: Vec<Change> = rest.take_while(|change| change.since == first.since).cloned().collect();
+            let first = Some(FixingChanges::rule(first)).filter(|cure| self.holds(cure))?;
+            self.best([vec![first], one_rule(&own[1..])].concat())
+        });
+        of_first_release
+            .or_else(|| self.best([one_rule(changes), one_known()].concat()))
+            .or_else(|| self.by_rules(changes, newest))
+    }
+
+    /// Tries to make a failing run pass by applying several behaviour changes of later Kafka releases together. This is
+    /// for failures that no single change prevents.
+    fn by_rules(&self, changes: &[Change], newest: &FixingChanges) -> Option<FixingChanges> {
+        let several = self.needed(newest.clone())?;
+        Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
+    }
+
+    /// Looks for a fix for a failure that has several causes. First prevents all known Kafka bugs that the failing run
+    /// may have triggered, and also applies behaviour changes of later releases. If the run still fails, tries an
+    /// upgrade to each later release. Returns only the parts of the fix that are needed.
+    fn by_several_flaws(
+        &self,
+        changes: &[Change],
+        newest: FixingChanges,
+        mut known: Vec<&'static Known>,
+    ) -> Option<FixingChanges> {
+        known.retain(|known| self.evidence(known).is_some());
+        let with_known = |cure: FixingChanges| FixingChanges { known: known.clone(), ..cure };
+        let all = with_known(newest);
+        if !known.is_empty() && self.holds(&all) {
+            let mut cures = self.alone(changes, &with_known).into_iter().take(MOST_TESTED).chain([all]);
+            if let Some(cure) = cures.find_map(|cure| self.needed(cure)) {
+                return Some(cure);
+            }
+        }
+        // Also rerun the failing scenario on each later Kafka release as a whole. Applying only its behaviour changes
+        // may not be enough, because they may need message fields that the older release lacks.
+        let releases = rungs(self.base)
+            .skip(1)
+            .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
+        let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
+        let holds = |cure: &FixingChanges| self.holds(cure);
+        let mut cures =
+            releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
+        let cure = cures.find_map(|cure| self.needed(cure))?;
+        Some(self.with_deciding_rules(cure, changes))
+    }
+
+    /// Checks whether a run fails because of a known Kafka bug that it shows, and that an unrelated fix can hide with
+    /// every seed. For example, a change that shifts when tombstones expire hides a missed tombstone, and flushing the
+    /// page cache hides an unflushed truncation.
+    fn by_easily_hidden_flaw(&self, known: &[&'static Known]) -> Option<FixingChanges> {
+        [Evidence::TombstoneMissed, Evidence::TruncationUndone, Evidence::PositionOfDeletedTopic]
+            .into_iter()
+            .filter_map(|evidence| self.without_shown_flaw(&[evidence], known))
+            .find(|cure| self.is_confirmed(cure))
+    }
+
+    /// Finds the first known Kafka bug for which the failing run has one of these kinds of evidence. Returns the
+    /// prevention of that bug, if the run passes with it.
+    fn without_shown_flaw(&self, kinds: &[Evidence], known: &[&'static Known]) -> Option<FixingChanges> {
+        let flaw =
+            known.iter().find(|flaw| kinds.contains(&flaw.evidence) && self.evidence(flaw).is_some())?;
+        Some(FixingChanges { known: vec![*flaw], ..FixingChanges::default() }).filter(|cure| self.holds(cure))
+    }
+
+    /// Checks whether a run fails because of a known Kafka bug that needs deleted records.
+    ///
+    /// A later change of the high watermark, the controller or the log cleaner can hide such a bug, by shifting a
+    /// deletion or an election. If the run shows the bug, only other changes are therefore preferred to it.
+    fn by_deleted_records(&self, changes: &[Change], known: &[&'static Known]) -> Option<FixingChanges> {
+        use Subject::{Committing, Compacting, Controlling};
+        let cure = self
+            .without_shown_flaw(&[Evidence::RetriedBatchDeleted, Evidence::OffsetsReused], known)
+            .filter(|cure| self.is_confirmed_in_partition(cure))?;
+        let mut changes = changes.to_vec();
+        changes.retain(|change| !matches!(change.subject(), Committing | Compacting | Controlling));
+        self.best(self.alone(&changes, &|cure| cure)).or(Some(cure))
+    }
+
+    /// Checks whether KIP-447 fixes a run in which a consume-transform-produce application commits the output for one
+    /// input record twice. The run must pass on the Kafka release that introduced KIP-447, and fail on the release
+    /// before it.
+    ///
+    /// Most changes to Kafka are tested by switching them on in an older release. KIP-447 needs new request versions,
+    /// so it is tested by upgrading the whole cluster.
+    fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
+        let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
+        let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
+        let cure = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
+        let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
+        let fixed = cure(change.since);
+        (!self.holds(&cure(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
+            .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
+    }
+
+    /// Finds the earliest behaviour change of a later Kafka release that makes the failing run pass. The changes are in
+    /// release order, and each is tried together with all earlier ones. Uses binary search.
+    fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
+        let (mut fails, mut holds) = (0, changes.len());
+        while fails + 1 < holds {
+            let middle = fails + (holds - fails) / 2;
+            match self.holds(&together(&changes[..middle])) {
+                true => holds = middle,
+                false => fails = middle,
+            }
+        }
+        changes.get(holds.checked_sub(1)?)
+    }
+
+    /// Returns the behaviour changes of later Kafka releases that each make the failing run pass on their own, in
+    /// release order. The callback `with` can add more to each candidate fix, such as the prevention of a known Kafka
+    /// bug.
+    ///
+    /// To save reruns, three or more changes are first applied together. If the run still fails, none of them is tried
+    /// alone.
+    fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
+        match changes {
+            [] => Vec::new(),
+            [change] => {
+                Vec::from_iter(Some(with(FixingChanges::rule(change))).filter(|cure| self.holds(cure)))
+            }
+            [_, _, _, ..] if !self.holds(&with(together(changes))) => Vec::new(),
+            _ => {
+                let (earlier, later) = changes.split_at(changes.len() / 2);
+                [self.alone(earlier, with), self.alone(later, with)].concat()
+            }
+        }
+    }
+
+    /// Chooses one of several candidate fixes, each of which makes the failing run pass. A fix is accepted only if it
+    /// also prevents the failure in reruns with different timing. Among those, prefers the fix that interferes least:
+    /// the one whose run is the last to diverge from the failing run.
+    fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
+        let unchanged =
+            |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+        cures.sort_by_cached_key(|cure| Reverse(unchanged(cure)));
+        cures.into_iter().find(|cure| self.is_confirmed(cure))
+    }
+
+    /// Tries to replace a fix that needs several behaviour changes of later Kafka releases (`several`) with a simpler
+    /// fix: an upgrade of the whole cluster. Only releases older than the newest of those changes are tried.
+    ///
+    /// An upgrade also brings new request versions, without which some changes have no effect. It may therefore prevent
+    /// the failure with fewer behaviour changes.
+    fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
+        let last = several.rules.iter().map(|change| change.since).max()?;
+        let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
+        let mut earlier =
+            earlier.map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
+        let cure = self
+            .with_deciding_rules(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
+        (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
+    }
+
+    /// Minimizes a candidate fix (`cure`) that consists of several changes, by removing the changes without which the
+    /// failing run still passes. Returns `None` if the fix does not reliably prevent the failure, which is tested by
+    /// reruns with different timing.
+    fn needed(&self, cure: FixingChanges) -> Option<FixingChanges> {
+        if !self.holds(&cure) {
+            return None;
+        }
+        let few = fewest(cure.clone(), &|fewer| self.holds_from_other_seeds(fewer));
+        if few != cure && self.is_confirmed(&few) {
+            return Some(few);
+        }
+        // Dropping unneeded changes from the fix, tested with only a few seeds, either dropped nothing or left an
+        // unreliable fix. Start again from the full fix with a slower test: drop a change only if reruns with different
+        // timing confirm that the remaining changes prevent the failure.
+        self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
+    }
+
+    /// Finds out why an upgrade to a later Kafka release (`cure`) makes the failing run pass. Reruns the test case on
+    /// that release several times, each time with one of the release's behaviour changes undone. Returns the upgrade,
+    /// with a list of the changes without which the failure comes back.
+    fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
+        let values = Rules::of(cure.release.expect("this fix consists of a later Kafka release")).values();
+        let fixed = cure.given_to(self.base).expect("the fix has already been applied to this test case");
+        let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
+        let decides = |change: &&Change| {
+            self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
+        };
+        let with_rules =
+            FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+        // Cache the test results of `cure` for `with_rules` too, because their reruns would be identical. Both fixes
+        // upgrade to the same Kafka release. `with_rules` only adds the names of the behaviour changes that prevent the
+        // failure.
+        let support = self.support(&cure);
+        self.tested.borrow_mut().push((with_rules.clone(), support));
+        with_rules
+    }
+}
+
+/// Minimizes a set of changes that together make a failing run pass. A change is removed if the callback `is_enough`
+/// says that the remaining changes still prevent the failure.
+fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
+    let mut size = cure.rules.len().div_ceil(2).max(1);
+    loop {
+        let mut from = 0;
+        while from < cure.rules.len() {
+            let mut fewer = cure.clone();
+            fewer.rules.drain(from..(from + size).min(cure.rules.len()));
+            match is_enough(&fewer) {
+                true => cure = fewer,
+                false => from += size,
+            }
+        }
+        if size == 1 {
+            break;
+        }
+        size = size.div_ceil(2);
+    }
+    for index in (0..cure.known.len()).rev() {
+        let mut fewer = cure.clone();
+        fewer.known.remove(index);
+        if is_enough(&fewer) {
+            cure = fewer;
+        }
+    }
+    cure
+}
+
+/// Combines behaviour changes of later Kafka releases, given in release order, into one fix. If a behaviour changes
+/// several times, its last version is used.
+fn together(changes: &[Change]) -> FixingChanges {
+    let mut rules: Vec<Change> = Vec::new();
+    for change in changes {
+        rules.retain(|known| known.rule != change.rule);
+        rules.push(change.clone());
+    }
+    FixingChanges::rules(&rules)
+}

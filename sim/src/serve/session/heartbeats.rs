@@ -1,0 +1,115 @@
+//! Keeps the group members of real clients alive during a `skip` step. Their own heartbeats follow the wall clock, so
+//! the session sends heartbeats for them, on separate connections of the same client.
+
+use crate::engine::kernel::ExternalEvent;
+use crate::simulation::World;
+use kafka::ids::{ConnectionId, NodeId};
+use kafka::messages::heartbeat::HeartbeatRequest;
+use kafka::messages::{ApiKey, Request};
+use kafka::time::{Micros, Time};
+use std::collections::BTreeMap;
+
+/// The time between two heartbeats of a member. It is below any usual `session.timeout.ms`.
+const INTERVAL: Micros = Micros(1_000_000);
+
+/// The most members on one connection that are kept alive.
+const MOST_PER_CONNECTION: usize = 100;
+
+#[derive(Default)]
+pub(super) struct Heartbeats {
+    /// The members that have used each connection of a real client.
+    members: BTreeMap<ConnectionId, Members>,
+    /// The connection that the session uses in place of a real client's connection, and its unanswered heartbeats.
+    substitutes: BTreeMap<ConnectionId, (ConnectionId, usize)>,
+    skip: Option<Skip>,
+}
+
+struct Members {
+    /// The client's node and the coordinator's node.
+    ends: (NodeId, NodeId),
+    heartbeats: Vec<HeartbeatRequest>,
+}
+
+struct Skip {
+    next_round: Time,
+    until: Time,
+    /// The real clients whose group members get no heartbeats during the skip, so that their sessions can expire.
+    expire: Vec<NodeId>,
+}
+
+impl Heartbeats {
+    /// Remembers the heartbeat of the member that has sent a request. A new member sends SyncGroup first.
+    pub fn on_request(&mut self, connection: ConnectionId, ends: (NodeId, NodeId), request: &Request) {
+        let heartbeat = match request {
+            Request::Heartbeat(heartbeat) => heartbeat.clone(),
+            Request::SyncGroup(sync) => HeartbeatRequest {
+                group: sync.group.clone(),
+                generation: sync.generation,
+                member: sync.member.clone(),
+                instance: sync.instance.clone(),
+            },
+            _ => return,
+        };
+        let known = &mut self
+            .members
+            .entry(connection)
+            .or_insert(Members { ends, heartbeats: Vec::new() })
+            .heartbeats;
+        known.retain(|old| (&old.group, &old.member) != (&heartbeat.group, &heartbeat.member));
+        known.insert(0, heartbeat);
+        known.truncate(MOST_PER_CONNECTION);
+    }
+
+    pub fn on_client_closed(&mut self, connection: ConnectionId) {
+        self.members.remove(&connection);
+    }
+
+    pub fn begin_skip(&mut self, now: Time, until: Time, expire: Vec<NodeId>) {
+        let skip = self.skip.get_or_insert(Skip { next_round: now, until, expire: Vec::new() });
+        skip.until = skip.until.max(until);
+        skip.expire.extend(expire);
+    }
+
+    /// Returns the time at which [`Heartbeats::send_round`] is due.
+    pub fn next_round(&self) -> Time {
+        self.skip.as_ref().map_or(Time::NEVER, |skip| skip.next_round)
+    }
+
+    /// Sends a heartbeat for each member whose last one was answered. At the end of the skip, closes the connections.
+    pub fn send_round(&mut self, world: &mut World) {
+        let Some(skip) = self.skip.as_mut().filter(|skip| world.now() < skip.until) else {
+            self.skip = None;
+            for (substitute, _) in std::mem::take(&mut self.substitutes).into_values() {
+                world.close_external(substitute);
+            }
+            return;
+        };
+        skip.next_round = skip.until.min(world.now() + INTERVAL);
+        for (connection, Members { ends: (client, broker), heartbeats }) in &self.members {
+            if skip.expire.iter().any(|node| node == client || Some(*node) == world.nodes.all_clients) {
+                continue;
+            }
+            let connect = || (world.connect_external(*client, *broker), 0);
+            let (substitute, unanswered) = self.substitutes.entry(*connection).or_insert_with(connect);
+            if *unanswered == 0 {
+                *unanswered = heartbeats.len();
+                let version =
+                    ApiKey::Heartbeat.newest_version(world.nodes.slot(*broker).era.release).unwrap_or(0);
+                for heartbeat in heartbeats {
+                    world.send_external(*substitute, version, heartbeat.clone().into());
+                }
+            }
+        }
+    }
+
+    /// Handles a response on a connection that [`Heartbeats::send_round`] has opened, or its loss.
+    pub fn on_arrival(&mut self, event: &ExternalEvent) {
+        self.substitutes.retain(|_, (substitute, unanswered)| match event {
+            ExternalEvent::Closed(connection) => connection != substitute,
+            ExternalEvent::Response(connection, _) => {
+                *unanswered -= usize::from(connection == substitute);
+                true
+            }
+        });
+    }
+}

@@ -1,0 +1,109 @@
+//! The state of a session's cluster as JSON, for `GET /state`.
+
+use crate::base::nodes::Status;
+use crate::scenarios::observe::Look;
+use crate::simulation::World;
+use kafka::broker::view::{ReplicaView, Role};
+use kafka::group::metadata::Group;
+use kafka::ids::{BrokerId, NodeId, TopicPartition};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// Returns the brokers, partitions, groups and real clients of the cluster.
+pub(crate) fn of(world: &World) -> Value {
+    let nodes = &world.nodes;
+    let mut topics: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
+    let mut partitions = nodes.control_plane().partitions();
+    partitions.sort_unstable();
+    for of in partitions {
+        topics.entry(of.topic.name()).or_default().push(partition(world, of));
+    }
+    let clients = nodes.external().skip(1).map(|node| nodes.name(node));
+    json!({
+        "time_ms": world.now().millis(),
+        "controller": nodes.active_controller().map(|(node, _)| nodes.name(node)),
+        "brokers": nodes.broker_nodes().map(|(id, node)| broker(world, id, node)).collect::<Vec<_>>(),
+        "topics": topics,
+        "groups": groups(world),
+        "clients": clients.collect::<Vec<_>>(),
+    })
+}
+
+fn broker(world: &World, id: BrokerId, node: NodeId) -> Value {
+    let status = match world.nodes.slot(node).status {
+        Status::Up if world.nodes.broker(node).is_some_and(|broker| broker.is_closing()) => "stopping",
+        Status::Up if world.nodes.broker(node).is_some_and(|broker| !broker.is_serving()) => "starting",
+        Status::Up => "running",
+        Status::Paused => "paused",
+        Status::Down => "down",
+    };
+    json!({
+        "id": id.0,
+        "name": world.nodes.name(node),
+        "release": world.nodes.slot(node).era.release.to_string(),
+        "status": status,
+        "registered": Look(world).is_registered(id),
+    })
+}
+
+/// Returns the replica of the leader that the controller has chosen, if that broker runs and leads the partition.
+fn leader_replica(world: &World, of: TopicPartition) -> Option<ReplicaView<'_>> {
+    let node = world.nodes.broker_node(Look(world).leader(of)?)?;
+    Look(world).replica(node, of).filter(|replica| replica.role == Role::Leader)
+}
+
+/// Returns whether any partition lacks a running leader.
+pub(crate) fn has_offline_partition(world: &World) -> bool {
+    world.nodes.control_plane().partitions().into_iter().any(|of| leader_replica(world, of).is_none())
+}
+
+fn partition(world: &World, of: TopicPartition) -> Value {
+    let ids = |brokers: &[BrokerId]| brokers.iter().map(|broker| broker.0).collect::<Vec<_>>();
+    let (look, leader) = (Look(world), leader_replica(world, of));
+    let state = look.state(of).map(|(state, _)| state);
+    json!({
+        "partition": of.partition,
+        "leader": look.leader(of).map(|leader| leader.0),
+        "leader_epoch": state.map(|state| state.leader_epoch.0),
+        "replicas": ids(look.assigned(of)),
+        "isr": state.map_or(Vec::new(), |state| ids(&state.isr)),
+        "log_start_offset": leader.as_ref().map(|leader| leader.log.start_offset().0),
+        "high_watermark": leader.as_ref().map(|leader| leader.high_watermark.0),
+        "log_end_offset": leader.as_ref().map(|leader| leader.log.end_offset().0),
+    })
+}
+
+/// Returns each group as its current coordinator knows it.
+fn groups(world: &World) -> BTreeMap<&str, Value> {
+    let names =
+        world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups()).map(|known| &*known.name);
+    let current = names.filter_map(|name| Look(world).group(name));
+    current.map(|(coordinator, own)| (&*own.name, group(world, coordinator, own))).collect()
+}
+
+fn group(world: &World, coordinator: NodeId, group: &Group) -> Value {
+    let members = group.members.iter().map(|member| {
+        json!({ "id": &*member.id, "client_id": &*member.client, "instance_id": member.instance.as_deref() })
+    });
+    let lag = |of: TopicPartition| {
+        Some(
+            (leader_replica(world, of)?
+                .high_watermark
+                .0
+                .saturating_sub(group.offsets[&of].committed.offset.0))
+            .max(0),
+        )
+    };
+    let offsets = group.offsets.iter().map(|(of, record)| {
+        json!({ "topic": of.topic.name(), "partition": of.partition, "committed": record.committed.offset.0, "lag": lag(*of) })
+    });
+    json!({
+        "coordinator": Look(world).broker_id(coordinator).map(|broker| broker.0),
+        "state": group.state.name(&world.nodes.slot(coordinator).era),
+        "generation": group.generation,
+        "protocol_type": group.protocol_type.as_deref(),
+        "members": members.collect::<Vec<_>>(),
+        "offsets": offsets.collect::<Vec<_>>(),
+        "lag": group.offsets.keys().try_fold(0i64, |sum, of| Some(sum.saturating_add(lag(*of)?))),
+    })
+}

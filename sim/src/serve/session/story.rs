@@ -1,0 +1,42 @@
+//! The results of a session for a reader: its story as text, and its HTML page.
+
+use super::Snapshot;
+use super::journal::Journal;
+use super::verdict::Verdict;
+use crate::observers::trace::Zoom;
+use crate::observers::trace::layout::harmless_page;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::report;
+use crate::simulation::World;
+use crate::tools::view::{self, ViewModel};
+
+/// Returns the timeline of a session, followed by its verdict.
+pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {
+    let timeline = report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
+    let verdict: String = Verdict::of(snapshot).lines().into_iter().map(|line| line + "\n").collect();
+    format!("{timeline}\n{}", harmless_page(&verdict, false))
+}
+
+/// Returns what `trial view` shows of a session that was replayed with [`World::keep_moments`].
+pub(crate) fn view_model(snapshot: &Snapshot) -> ViewModel<'_> {
+    let (mut model, verdict) = (ViewModel::of_run(&snapshot.ready, &snapshot.result), Verdict::of(snapshot));
+    if let Some(end) = &mut model.end {
+        let lines = verdict.lines();
+        (end.verdict, end.in_full, end.is_broken) = (lines.join("\n"), lines.join("; "), !verdict.is_ok());
+    }
+    model
+}
+
+/// Replays a session, and returns its HTML page. `remark` is shown before the scenario's description and the verdict.
+///
+/// # Errors
+/// If the scenario is invalid, or its cluster does not start.
+pub(crate) fn page(journal: &Journal, remark: Option<&str>) -> Result<String, Problem> {
+    let snapshot = journal.replay(&World::keep_moments)?;
+    let mut model = view_model(&snapshot);
+    if let Some((remark, end)) = remark.zip(model.end.as_mut()) {
+        model.head.about.insert(0, remark.to_owned());
+        end.verdict = format!("{remark}\n{}", end.verdict);
+    }
+    Ok(view::page::page(&view::trace::trace(&model)))
+}

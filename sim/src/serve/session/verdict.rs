@@ -1,0 +1,323 @@
+//! The verdict of a session: which properties were kept, violated or not judged, what has become of every acknowledged
+//! record, and the account of the user's application. `GET /verdict` returns it as JSON.
+
+mod summary;
+
+pub(crate) use crate::observers::checkers::external::RecordId;
+
+use super::Snapshot;
+use crate::observers::checkers::Violation;
+use crate::observers::checkers::audit::{Audited, Fate};
+use crate::observers::checkers::external::{ApplicationAccount, ApplicationLoss, Judgement, Skipped};
+use crate::observers::checkers::ledger::Outcome;
+use crate::scenarios::run::RunResult;
+use kafka::ids::Offset;
+use serde::Serialize;
+use std::collections::BTreeMap;
+
+/// The most entries of one list in the JSON form. Each list has a count beside it, which has no limit.
+const MOST_LISTED: usize = 100_000;
+
+/// The verdict of a session so far.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Verdict {
+    /// Whether no property was violated, the application has lost no record, and no step has failed.
+    ok: bool,
+    /// The verdict in words, with losses and violations first.
+    summary: Vec<String>,
+    violations: Vec<ViolationEntry>,
+    violation_count: u64,
+    /// The steps of the scenario file that have failed or had no effect.
+    failed_steps: Vec<String>,
+    /// `kept`, `violated` or `not judged`, for every property.
+    properties: BTreeMap<&'static str, &'static str>,
+    /// The reason for each property that was not judged.
+    not_judged: BTreeMap<&'static str, &'static str>,
+    records: Records,
+    transactions: Transactions,
+    /// The results for the records that the user's application has reported. `None` before its first `POST /report`.
+    application: Option<Application>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct ViolationEntry {
+    property: &'static str,
+    topic: String,
+    partition: i32,
+    offset: i64,
+    /// The virtual time at which the violation was detected.
+    at_ms: u64,
+    report: Vec<String>,
+}
+
+/// What has become of the acknowledged records. `acknowledged` is the sum of the counts from `kept` to `lost_count`.
+#[derive(Clone, Default, Debug, Serialize)]
+struct Records {
+    acknowledged: u64,
+    /// The records that are in the log of their partition's leader.
+    kept: u64,
+    /// Removed by retention, compaction, DeleteRecords or the deletion of the topic.
+    deleted: u64,
+    aborted: u64,
+    in_open_transactions: u64,
+    /// The records that are on a replica of a partition that has no leader.
+    unavailable: u64,
+    /// The records whose batch the checkers found in no log when its acknowledgement arrived.
+    untraced: u64,
+    lost_count: u64,
+    lost: Vec<LostRecord>,
+    /// Sent with `acks=0`, and so neither acknowledged nor traced.
+    sent_without_acks: u64,
+    /// The ranges of offsets that a group has committed although no client has fetched them.
+    skipped: Vec<SkippedOffsets>,
+    /// The number of offsets in all skipped ranges.
+    skipped_count: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct LostRecord {
+    topic: String,
+    partition: i32,
+    /// The offset that the producer was told.
+    offset: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<Box<str>>,
+    cause: String,
+    /// The setting or fault that allows the loss, such as `acks=1`.
+    allowed_by: Option<&'static str>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct SkippedOffsets {
+    group: String,
+    topic: String,
+    partition: i32,
+    first_offset: i64,
+    last_offset: i64,
+}
+
+/// The transactions whose outcome was confirmed to a real client.
+#[derive(Clone, Debug, Serialize)]
+struct Transactions {
+    committed: u64,
+    aborted: u64,
+}
+
+/// The JSON form of an [`ApplicationAccount`].
+#[derive(Clone, Debug, Serialize)]
+struct Application {
+    acknowledged: u64,
+    processed: Option<u64>,
+    lost: Vec<Box<str>>,
+    lost_count: u64,
+    /// The details of each id in `lost`.
+    losses: Vec<Loss>,
+    repeated: Vec<Box<str>>,
+    repeated_count: u64,
+    duplicated: Vec<Box<str>>,
+    duplicated_count: u64,
+    pending: Vec<Box<str>>,
+    pending_count: u64,
+    expired: Vec<Box<str>>,
+    expired_count: u64,
+    undecided: Vec<Box<str>>,
+    undecided_count: u64,
+    unknown: Vec<Box<str>>,
+    unknown_count: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Loss {
+    id: Box<str>,
+    topic: Option<String>,
+    partition: Option<i32>,
+    offset: Option<i64>,
+    cause: String,
+}
+
+impl Verdict {
+    /// Returns the verdict of the session at the time of `snapshot`.
+    pub(crate) fn of(snapshot: &Snapshot) -> Verdict {
+        let RunResult { world, audit, violations, not_reached, .. } = &snapshot.result;
+        let counts = world.checks.external_counts();
+        let mut verdict = Verdict {
+            ok: violations.is_empty()
+                && not_reached.is_empty()
+                && audit.application.as_ref().is_none_or(|account| account.lost.is_empty()),
+            summary: Vec::new(),
+            violations: violations.iter().take(MOST_LISTED).map(ViolationEntry::of).collect(),
+            violation_count: violations.len() as u64,
+            failed_steps: not_reached.iter().map(ToString::to_string).collect(),
+            properties: BTreeMap::new(),
+            not_judged: BTreeMap::new(),
+            records: Records::of(&snapshot.result),
+            transactions: Transactions {
+                committed: counts.committed_transactions,
+                aborted: counts.aborted_transactions,
+            },
+            application: audit.application.as_ref().map(Application::of),
+        };
+        for (property, judgement) in world.checks.judgements(audit, &world.nodes) {
+            let word = match judgement {
+                Judgement::Kept => "kept",
+                Judgement::Violated => "violated",
+                Judgement::NotJudged(reason) => {
+                    verdict.not_judged.insert(property, reason);
+                    "not judged"
+                }
+            };
+            verdict.properties.insert(property, word);
+        }
+        verdict.summary = summary::lines(&verdict);
+        if !world.checks.has_external_requests() {
+            verdict.summary.insert(0, "no real client has sent a request, so none was tested".to_owned());
+        }
+        verdict
+    }
+
+    /// Returns whether no property was violated, the application has lost no record, and no step has failed. A loss
+    /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as
+    /// acknowledged.
+    pub(crate) fn is_ok(&self) -> bool {
+        self.ok
+    }
+
+    /// Returns whether some acknowledged records are in a partition without a leader, so that they may be lost.
+    pub(crate) fn has_unavailable_records(&self) -> bool {
+        self.records.unavailable > 0
+    }
+
+    /// Returns the verdict as lines for a terminal, with losses and violations first.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        self.summary.clone()
+    }
+}
+
+impl ViolationEntry {
+    fn of(violation: &Violation) -> ViolationEntry {
+        ViolationEntry {
+            property: violation.property,
+            topic: violation.partition.topic.name().to_owned(),
+            partition: violation.partition.partition,
+            offset: violation.offset.0,
+            at_ms: violation.at.millis(),
+            report: violation.report.clone(),
+        }
+    }
+}
+
+impl Records {
+    fn of(result: &RunResult) -> Records {
+        let checks = &result.world.checks;
+        let (counts, skipped) = (checks.external_counts(), checks.skipped_by_external_groups());
+        let mut records = Records {
+            acknowledged: counts.forgotten,
+            deleted: counts.forgotten,
+            sent_without_acks: counts.unacknowledged,
+            skipped_count: skipped.iter().map(|one| one.offsets.end.abs_diff(one.offsets.start)).sum(),
+            skipped: skipped.iter().take(MOST_LISTED).map(SkippedOffsets::of).collect(),
+            ..Records::default()
+        };
+        for ((record, removed), send) in result.audit.records.with_removals().zip(checks.ledger.sends()) {
+            let Outcome::Acked(_, offset) = *record.told.outcome() else { continue };
+            records.acknowledged += record.count;
+            let id = |index| checks.record_id_in(send.id, index).map(Box::from);
+            match &record.fate {
+                Fate::Kept | Fate::KeptFrom(_) | Fate::Duplicate(_) => {
+                    let below_start = match (&record.fate, offset) {
+                        (Fate::KeptFrom(start), Some(offset)) => u64::try_from(*start - offset).unwrap_or(0),
+                        _ => 0,
+                    };
+                    let deleted =
+                        removed.map_or(0, |removed| removed.records).max(below_start).min(record.count);
+                    records.deleted += deleted;
+                    records.kept += record.count - deleted;
+                }
+                Fate::Deleted(_) | Fate::TopicDeleted => records.deleted += record.count,
+                Fate::Aborted => records.aborted += record.count,
+                Fate::Open => records.in_open_transactions += record.count,
+                Fate::Waiting => records.unavailable += record.count,
+                Fate::NotPromised => records.untraced += record.count,
+                Fate::Lost { declared, how } => records.add_lost(&record, offset, (how, *declared), id),
+                Fate::Torn(marker) => {
+                    let cause = format!("the committed transaction has an abort marker at offset {marker}");
+                    records.add_lost(&record, offset, (&cause, None), id);
+                }
+            }
+        }
+        records.lost.sort_by(|one, other| {
+            (&one.topic, one.partition, one.offset).cmp(&(&other.topic, other.partition, other.offset))
+        });
+        records
+    }
+
+    /// Adds the records of a lost batch. `first` is the offset of the first record, and `id` returns a record's id.
+    fn add_lost(
+        &mut self,
+        batch: &Audited,
+        first: Option<Offset>,
+        (cause, allowed_by): (&str, Option<&'static str>),
+        id: impl Fn(usize) -> Option<Box<str>>,
+    ) {
+        self.lost_count += batch.count;
+        let listed = (batch.count as usize).min(MOST_LISTED - self.lost.len());
+        self.lost.extend((0..listed).map(|index| LostRecord {
+            topic: batch.partition.topic.name().to_owned(),
+            partition: batch.partition.partition,
+            offset: first.map(|first| first.0 + index as i64),
+            id: id(index),
+            cause: cause.to_owned(),
+            allowed_by,
+        }));
+    }
+}
+
+impl SkippedOffsets {
+    fn of(skipped: &Skipped) -> SkippedOffsets {
+        SkippedOffsets {
+            group: skipped.group.to_string(),
+            topic: skipped.partition.topic.name().to_owned(),
+            partition: skipped.partition.partition,
+            first_offset: skipped.offsets.start,
+            last_offset: skipped.offsets.end - 1,
+        }
+    }
+}
+
+impl Application {
+    fn of(account: &ApplicationAccount) -> Application {
+        let listed = |ids: &[Box<str>]| ids.iter().take(MOST_LISTED).cloned().collect();
+        let losses: Vec<Loss> = account.lost.iter().take(MOST_LISTED).map(Loss::of).collect();
+        Application {
+            acknowledged: account.acknowledged,
+            processed: account.processed,
+            lost: losses.iter().map(|loss| loss.id.clone()).collect(),
+            lost_count: account.lost.len() as u64,
+            losses,
+            repeated: listed(&account.repeated),
+            repeated_count: account.repeated.len() as u64,
+            duplicated: listed(&account.duplicated),
+            duplicated_count: account.duplicated.len() as u64,
+            pending: listed(&account.pending),
+            pending_count: account.pending.len() as u64,
+            expired: listed(&account.expired),
+            expired_count: account.expired.len() as u64,
+            undecided: listed(&account.undecided),
+            undecided_count: account.undecided.len() as u64,
+            unknown: listed(&account.unknown),
+            unknown_count: account.unknown.len() as u64,
+        }
+    }
+}
+
+impl Loss {
+    fn of(loss: &ApplicationLoss) -> Loss {
+        Loss {
+            id: loss.id.clone(),
+            topic: loss.place.map(|(partition, _)| partition.topic.name().to_owned()),
+            partition: loss.place.map(|(partition, _)| partition.partition),
+            offset: loss.place.map(|(_, offset)| offset.0),
+            cause: loss.cause.clone(),
+        }
+    }
+}

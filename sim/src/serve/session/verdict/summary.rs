@@ -1,0 +1,247 @@
+//! The verdict of a session in words. Losses and violations come first, and long lists are shortened.
+
+use super::{Application, LostRecord, Records, Verdict};
+use crate::observers::trace::layout::{abbreviated, counted, harmless, offset_range};
+use std::collections::BTreeSet;
+
+/// The most entries of one list that the text shows.
+const MOST_SHOWN: usize = 5;
+
+/// The most characters of an id that the text shows.
+const LONGEST_ID: usize = 40;
+
+/// Returns the lines of a verdict. Control characters in the text of users are escaped.
+pub(super) fn lines(verdict: &Verdict) -> Vec<String> {
+    let mut lines = lost_records(&verdict.records);
+    lines.extend(verdict.application.iter().flat_map(application_losses));
+    lines.extend(violations(verdict));
+    lines.extend(verdict.failed_steps.iter().flat_map(|step| step.lines()).map(str::to_owned));
+    lines.extend(unavailable(&verdict.records));
+    lines.extend(verdict.application.iter().flat_map(application_notes));
+    lines.extend(skipped(&verdict.records));
+    lines.push(totals(verdict));
+    lines.extend(verdict.application.iter().map(application_totals));
+    lines.push(properties(verdict));
+    lines.iter().map(|line| harmless(line).into_owned()).collect()
+}
+
+fn records(count: u64) -> String {
+    counted(count, "record", "records")
+}
+
+/// Returns the first lines of a list with `count` entries, indented, and a line that counts the other entries.
+fn shortened(lines: impl Iterator<Item = String>, count: usize) -> impl Iterator<Item = String> {
+    let more = count.saturating_sub(MOST_SHOWN) as u64;
+    let more = (more > 0).then(|| format!("and {}", counted(more, "more such line", "more such lines")));
+    lines.take(MOST_SHOWN).chain(more).map(|line| format!("  {line}"))
+}
+
+/// Returns the first ids of a list with `count` entries, in quotes.
+fn ids<'a>(ids: impl Iterator<Item = &'a str>, count: u64) -> String {
+    let quoted = |id: &str| format!("\"{}\"", abbreviated(id, LONGEST_ID));
+    let shown: Vec<String> = ids.take(MOST_SHOWN).map(quoted).collect();
+    match count.saturating_sub(shown.len() as u64) {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
+fn lost_records(all: &Records) -> Vec<String> {
+    if all.lost_count == 0 {
+        return Vec::new();
+    }
+    let allowed: Option<BTreeSet<&str>> = all.lost.iter().map(|lost| lost.allowed_by).collect();
+    let allowed = allowed
+        .map_or_else(String::new, |by| format!(", as allowed by {}", Vec::from_iter(by).join(" and ")));
+    let heading = format!(
+        "Kafka LOST {}{allowed}:",
+        counted(all.lost_count, "acknowledged record", "acknowledged records")
+    );
+    let follows = |one: &LostRecord, next: &LostRecord| {
+        (&one.topic, one.partition, &one.cause) == (&next.topic, next.partition, &next.cause)
+            && one.offset.map(|offset| offset + 1) == next.offset
+    };
+    let runs = all.lost.chunk_by(follows);
+    let line = |run: &[LostRecord]| {
+        let LostRecord { topic, partition, offset, cause, .. } = &run[0];
+        let place = offset.map_or_else(
+            || records(run.len() as u64),
+            |first| offset_range(first, first + run.len() as i64 - 1),
+        );
+        let named = run.iter().filter_map(|lost| lost.id.as_deref());
+        match named.clone().count() {
+            0 => format!("{topic}-{partition} {place}: {cause}"),
+            count => format!(
+                "{topic}-{partition} {place} ({record_ids}): {cause}",
+                record_ids = ids(named, count as u64)
+            ),
+        }
+    };
+    [heading].into_iter().chain(shortened(runs.clone().map(line), runs.count())).collect()
+}
+
+fn application_losses(application: &Application) -> Vec<String> {
+    if application.lost_count == 0 {
+        return Vec::new();
+    }
+    let lines = application.losses.iter().map(|loss| {
+        let (id, cause) = (ids([&*loss.id].into_iter(), 1), &loss.cause);
+        match (&loss.topic, loss.partition, loss.offset) {
+            (Some(topic), Some(partition), Some(offset)) => {
+                format!("{id} ({topic}-{partition} offset {offset}): {cause}")
+            }
+            _ => format!("{id}: {cause}"),
+        }
+    });
+    let heading = format!("the application LOST {}:", records(application.lost_count));
+    [heading].into_iter().chain(shortened(lines, application.lost_count as usize)).collect()
+}
+
+/// Returns a line for each violated property, with its first violation.
+fn violations(verdict: &Verdict) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let first = verdict.violations.iter().filter(|violation| seen.insert(violation.property));
+    let lines = first.map(|first| {
+        let (property, report) = (first.property, first.report.join(" "));
+        match verdict.violations.iter().filter(|other| other.property == property).count() {
+            1 => format!("VIOLATED {property}: {report}"),
+            count => format!("VIOLATED {property}, {count} times: {report}"),
+        }
+    });
+    lines.collect()
+}
+
+fn unavailable(all: &Records) -> Option<String> {
+    let records = counted(all.unavailable, "acknowledged record", "acknowledged records");
+    (all.unavailable > 0)
+        .then(|| format!("not judged: {records} in partitions without a leader, which may be lost"))
+}
+
+fn application_notes(application: &Application) -> Vec<String> {
+    let notes = [
+        (
+            "DELETED by retention or DeleteRecords, and not processed",
+            &application.expired,
+            application.expired_count,
+        ),
+        (
+            "not processed although a group has committed past them (add `group` to your POST /report to check that group)",
+            &application.undecided,
+            application.undecided_count,
+        ),
+        ("processed more than once", &application.repeated, application.repeated_count),
+        ("written more than once", &application.duplicated, application.duplicated_count),
+        ("not processed yet", &application.pending, application.pending_count),
+        (
+            "reported by the application, but in no topic (check --record-id)",
+            &application.unknown,
+            application.unknown_count,
+        ),
+    ];
+    let line = |(what, list, count): (&str, &Vec<Box<str>>, u64)| {
+        format!(
+            "{record_count} {what}: {record_ids}",
+            record_count = records(count),
+            record_ids = ids(list.iter().map(|id| &**id), count)
+        )
+    };
+    notes.into_iter().filter(|(.., count)| *count > 0).map(line).collect()
+}
+
+fn skipped(all: &Records) -> Vec<String> {
+    if all.skipped.is_empty() {
+        return Vec::new();
+    }
+    let heading = format!(
+        "groups have committed past {} that no client fetched (a seek or an offset reset does that too):",
+        counted(all.skipped_count, "offset", "offsets")
+    );
+    let lines = all.skipped.iter().map(|one| {
+        format!(
+            "group {group}: {topic}-{partition} {skipped_offsets}",
+            group = one.group,
+            topic = one.topic,
+            partition = one.partition,
+            skipped_offsets = offset_range(one.first_offset, one.last_offset)
+        )
+    });
+    [heading].into_iter().chain(shortened(lines, all.skipped.len())).collect()
+}
+
+fn totals(verdict: &Verdict) -> String {
+    let all = &verdict.records;
+    let parts = [
+        (all.lost_count, "lost"),
+        (all.unavailable, "unavailable without a leader"),
+        (all.kept, "kept"),
+        (all.deleted, "deleted on purpose"),
+        (all.aborted, "aborted"),
+        (all.in_open_transactions, "in open transactions"),
+        (all.untraced, "not traced"),
+    ];
+    let parts: Vec<String> =
+        parts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
+    let mut line = match all.acknowledged {
+        0 => "no record was acknowledged".to_owned(),
+        count => format!(
+            "{record_count} acknowledged: {outcomes}",
+            record_count = records(count),
+            outcomes = parts.join(", ")
+        ),
+    };
+    if all.sent_without_acks > 0 {
+        line += &format!("; {} sent with acks=0 and not traced", records(all.sent_without_acks));
+    }
+    line
+}
+
+fn application_totals(application: &Application) -> String {
+    let processed =
+        application.processed.map_or_else(String::new, |count| format!(" and {count} as processed"));
+    format!(
+        "the application reported {} as acknowledged{processed}: {} lost",
+        records(application.acknowledged),
+        application.lost_count
+    )
+}
+
+fn properties(verdict: &Verdict) -> String {
+    let count = |word: &str| verdict.properties.values().filter(|judged| **judged == word).count();
+    format!(
+        "verdict: {}; properties: {} violated, {} kept, {} not judged",
+        if verdict.ok { "ok" } else { "FAILED" },
+        count("violated"),
+        count("kept"),
+        count("not judged")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consecutive_lost_records_share_a_line() {
+        let lost = |offset: i64| LostRecord {
+            topic: "orders".to_owned(),
+            partition: 0,
+            offset: Some(offset),
+            id: Some(format!("m{offset}").into()),
+            cause: "truncated".to_owned(),
+            allowed_by: Some("acks=1"),
+        };
+        let all =
+            Records { lost_count: 8, lost: (3..10).chain([12]).map(lost).collect(), ..Records::default() };
+        let wanted = [
+            "Kafka LOST 8 acknowledged records, as allowed by acks=1:",
+            r#"  orders-0 offsets 3 to 9 ("m3", "m4", "m5", "m6", "m7" and 2 more): truncated"#,
+            r#"  orders-0 offset 12 ("m12"): truncated"#,
+        ];
+        assert_eq!(lost_records(&all), wanted);
+    }
+
+    #[test]
+    fn a_long_id_is_cut_between_characters() {
+        assert_eq!(ids(["é".repeat(50).as_str()].into_iter(), 1), format!("\"{}…\"", "é".repeat(40)));
+    }
+}

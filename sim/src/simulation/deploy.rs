@@ -1,0 +1,43 @@
+//! Changes to the program that a node runs: its release, its settings, and the options of its application.
+
+use super::faults::Code;
+use super::{World, process_maker};
+use crate::base::nodes::{Process, Status};
+use crate::base::spec::WorldSpec;
+use kafka::ids::NodeId;
+use std::sync::Arc;
+
+impl World {
+    /// Gives a node that is down the release and the settings that it has in `spec`. Its disk, its cluster id and the
+    /// options of its application stay. `in_force` names the properties that are checked in every release.
+    pub(crate) fn deploy(&mut self, node: NodeId, spec: &WorldSpec, in_force: &[String]) {
+        let (index, id) = (usize::from(node.0), self.fault(Code::Deploy, node, &[]));
+        let mut process = process_maker(spec)(node, &spec.nodes[index]);
+        let slot = &mut self.nodes.slots[index];
+        assert!(slot.status == Status::Down, "{} must be down for a deployment", slot.name);
+        match (&mut process, &*slot.process) {
+            (Process::Consumer(new), Process::Consumer(old)) => {
+                new.set_application_options(old.application_options().clone());
+            }
+            (Process::Broker(new), Process::Broker(old)) if old.has_wrong_cluster_id() => {
+                new.use_wrong_cluster_id()
+            }
+            _ => {}
+        }
+        (slot.era, slot.process) = (spec.nodes[index].era.clone(), Arc::new(process));
+        self.kernel.machines[index].pristine = Arc::clone(&slot.process);
+        self.checks.keep_only_those_of(spec, in_force);
+        self.finish(id);
+    }
+
+    /// Changes a node's current process, and the process that each restart begins with.
+    pub(crate) fn configure(&mut self, node: NodeId, change: impl Fn(&mut Process)) {
+        change(self.process_mut(node));
+        change(Arc::make_mut(&mut self.kernel.machines[usize::from(node.0)].pristine));
+    }
+
+    /// Returns a node's current process.
+    pub(crate) fn process_mut(&mut self, node: NodeId) -> &mut Process {
+        Arc::make_mut(&mut self.nodes.slots[usize::from(node.0)].process)
+    }
+}

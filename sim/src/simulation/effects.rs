@@ -1,0 +1,309 @@
+//! Carries out the actions ("effects") that a simulated process requests, such as sending a message, in the order of
+//! the requests. Also reports the actions to the event recorder.
+
+use crate::base::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
+use crate::base::nodes::{NodeSlot, Process};
+use crate::base::record_name::RecordName;
+use crate::engine::kernel::probe::Chore;
+use crate::engine::kernel::work::{Item, Work};
+use crate::engine::kernel::{Kernel, Pending};
+use crate::engine::net::connection::Direction;
+use crate::engine::net::rules::Verdict;
+use crate::engine::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied, SYSTEM_CONNECT_TIMEOUT};
+use crate::observers::timeline::Scene;
+use crate::observers::trace::recorder::Known;
+use crate::simulation::World;
+use kafka::command::Delivery;
+use kafka::ids::{ConnectionId, NodeId};
+use kafka::log::batch::RecordBatch;
+use kafka::log::conversion::as_in_the_log;
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::node::{Channel, Effect, ExitReason, ReplyTo};
+use kafka::note::Note;
+use kafka::time::{Micros, Time};
+
+/// Returns the timeout of a node's attempt to open a connection. The node may cancel the attempt earlier.
+///
+/// A real Kafka client before 2.7 waits two minutes for an unreachable bootstrap broker, but a simulated client waits
+/// only 10 s. A client picks its first `bootstrap.servers` entry at random. With the full two minutes, the result of
+/// starting a client while a broker is down would therefore depend on the seed.
+fn connect_timeout(slot: &NodeSlot) -> Micros {
+    let is_bootstrapping = match &*slot.process {
+        Process::Producer(producer) => producer.is_bootstrapping(),
+        Process::Consumer(consumer) => consumer.is_bootstrapping(),
+        _ => return CONNECTION_SETUP_TIMEOUT,
+    };
+    match is_bootstrapping && !slot.era.rules.setup_timeout.is_own() {
+        true => CONNECTION_SETUP_TIMEOUT,
+        false => SYSTEM_CONNECT_TIMEOUT,
+    }
+}
+
+impl World {
+    /// Carries out one action that a process requested, such as sending a message. `id` is the simulation event during
+    /// which the process requested it. If the action sends a message, `leaves` is the time at which the message leaves
+    /// the node.
+    #[inline(always)]
+    pub(super) fn apply_effect(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
+        let Kernel { network, scheduler, .. } = &mut self.kernel;
+        match effect {
+            Effect::Send { .. } => self.send(node, id, leaves, effect),
+            Effect::Reply { to, response } => self.reply(node, id, leaves, to, response),
+            Effect::Connect { to, channel } => {
+                assert!(
+                    usize::from(to.0) < self.nodes.slots.len(),
+                    "{node} connects to {to}, which does not exist"
+                );
+                let connection = network.connect(scheduler, node, to, channel, leaves);
+                let gives_up = leaves + connect_timeout(self.nodes.slot(node));
+                scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));
+            }
+            Effect::Disconnect { to, channel } => {
+                if let Some(connection) = network.disconnect(scheduler, node, to, channel, leaves) {
+                    self.push_to_inbox(node, id, leaves, Work::Lost(connection));
+                }
+            }
+            Effect::HangUp { connection } => network.hang_up(scheduler, node, connection, leaves),
+            Effect::Push { connection, event } => {
+                if let Some((opener, channel)) = network.as_accepted(connection) {
+                    let api = Some(ApiKey::ZooKeeper);
+                    let verdict = network.rules.judge(api, channel, Side::Response, opener, node);
+                    let packet = Packet::Push(event);
+                    network.transmit(scheduler, connection, Direction::Backward, packet, leaves, verdict);
+                }
+            }
+            Effect::Deliver(delivery) => self.deliver(node, id, delivery),
+            Effect::Note(note) => self.take_note(node, id, &note),
+            Effect::Exit(reason) => self.end_process(node, id, LifeEvent::Ended, Some(reason)),
+        }
+    }
+
+    /// Passes a protocol event that a node reports to the event recorder and the metrics.
+    pub(super) fn take_note(&mut self, node: NodeId, id: EventId, note: &Note) {
+        self.recorder.count(note);
+        if self.is_watched() {
+            self.record(id, node, Fact::Note(note));
+        }
+    }
+
+    #[inline]
+    fn send(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
+        let Effect::Send { to, channel, call, version, expects_answer, request } = effect else {
+            unreachable!("the caller passes only Effect::Send");
+        };
+        let request = self.kernel.scratch.requests.pack(request);
+        if let Request::Produce(produce) = &*request
+            && !expects_answer
+        {
+            self.checks.ledger.leaves_unanswered(produce);
+        }
+        let network = &mut self.kernel.network;
+        let Some((connection, alive)) = network.call(node, to, channel, expects_answer.then_some(call))
+        else {
+            if expects_answer {
+                self.push_to_inbox(node, id, leaves, Work::NotSent(call));
+            }
+            return;
+        };
+        let packet = Packet::Request { call, version, expects_answer, request };
+        self.transmit_request(id, (node, to, channel), (connection, alive), packet, leaves);
+    }
+
+    /// Sends a request from `node` to `to`, unless an injected fault takes it or its connection is not `alive`.
+    #[inline(always)]
+    pub(super) fn transmit_request(
+        &mut self,
+        id: EventId,
+        (node, to, channel): (NodeId, NodeId, Channel),
+        (connection, alive): (ConnectionId, bool),
+        packet: Packet,
+        leaves: Time,
+    ) {
+        let Packet::Request { version, ref request, .. } = packet else {
+            unreachable!("the caller passes only requests");
+        };
+        let verdict = if alive {
+            self.kernel.network.rules.judge(Some(request.api()), channel, Side::Request, node, to)
+        } else {
+            Verdict::Lose
+        };
+        if self.is_watched() {
+            for event in send_events(verdict) {
+                let fact = Fact::Request { to, channel, version, request, event };
+                self.record(id, node, fact);
+            }
+        }
+        let Kernel { network, scheduler, .. } = &mut self.kernel;
+        network.transmit(scheduler, connection, Direction::Forward, packet, leaves, verdict);
+    }
+
+    #[inline(always)]
+    pub(super) fn reply(&mut self, node: NodeId, id: EventId, leaves: Time, to: ReplyTo, response: Response) {
+        let network = &mut self.kernel.network;
+        let Replied::Sent(serving) = network.reply(node, to) else { return };
+        if serving.expects_answer {
+            let (opener, channel) = network
+                .as_accepted(to.connection)
+                .expect("the connection is open, because the request on it was just handled");
+            // Only a user-defined process may wait for a response to an `acks=0` request. That response is empty.
+            assert!(
+                response.api().is_some() || matches!(*self.nodes.slot(opener).process, Process::Custom(_)),
+                "{node} sends an empty response to {to:?}, which expects a response"
+            );
+            let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
+            if self.is_watched() {
+                for event in send_events(verdict) {
+                    let fact = Fact::Response { to: opener, response: &response, event };
+                    self.record(id, node, fact);
+                }
+            }
+            let response = self.kernel.scratch.responses.pack(response);
+            let packet = Packet::Response { call: serving.call, response };
+            let Kernel { network, scheduler, .. } = &mut self.kernel;
+            network.transmit(scheduler, to.connection, Direction::Backward, packet, leaves, verdict);
+        }
+        if let Some((cause, work)) = self.kernel.network.next_waiting(to.connection) {
+            self.push_to_inbox(node, cause, leaves, work);
+        }
+    }
+
+    fn deliver(&mut self, node: NodeId, id: EventId, mut delivery: Delivery) {
+        if let Delivery::Taken { send, topic, value, count } = delivery {
+            let record = RecordName::of(value.as_deref());
+            return self.checks.ledger.on_taken(node, send, topic, record, count, self.nodes.now);
+        }
+        if let Delivery::Polled { from, position, batches, .. } = &mut delivery {
+            as_in_the_log(batches);
+            let records = |batch: &RecordBatch| {
+                let after = batch.header.next_offset().min(*position) - (*from).max(batch.header.base_offset);
+                after.clamp(0, i64::from(batch.header.records_count)) as u64
+            };
+            self.kernel.delivered_records += batches.iter().map(records).sum::<u64>();
+        }
+        if self.is_watched() {
+            self.record(id, node, Fact::Delivery(&delivery));
+        }
+        if let Delivery::Acked { send, partition, base_offset: None, .. } = delivery {
+            self.checks.ledger.is_done_unanswered(send, partition);
+        }
+        self.kernel.scratch.deliveries.push((node, delivery));
+    }
+
+    /// Tells a simulated process the result of one of its own actions, for example that its request could not be sent.
+    /// The result is queued in the process's inbox like any other input.
+    fn push_to_inbox(&mut self, node: NodeId, cause: EventId, at: Time, work: Work) {
+        self.kernel.machines[usize::from(node.0)].inbox.push_back(Item { at, cause, work });
+    }
+
+    /// Ends a process: discards its memory and breaks its connections. After a power loss its peers are not notified.
+    pub(crate) fn end_process(
+        &mut self,
+        node: NodeId,
+        id: EventId,
+        how: LifeEvent,
+        exit: Option<ExitReason>,
+    ) {
+        let index = usize::from(node.0);
+        let Kernel { network, scheduler, machines, scratch, .. } = &mut self.kernel;
+        let slot = &mut self.nodes.slots[index];
+        let machine = &mut machines[index];
+        machine.interrupt(self.nodes.now);
+        machine.clear();
+        machine.disk.end_of_life();
+        slot.status = crate::base::nodes::Status::Down;
+        let ended = std::mem::replace(&mut slot.process, std::sync::Arc::clone(&machine.pristine));
+        scratch.ended = Some((node, ended));
+        // A broker with hardware limits may be busy loading its logs for minutes, but a kill ends the loading at once.
+        let at =
+            if machine.server.is_some() { self.nodes.now } else { self.nodes.now.max(machine.busy_until) };
+        network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);
+        self.reset_threads(node);
+        self.reschedule(node);
+        self.life_event(id, node, how, exit);
+    }
+
+    /// Reports a node's lifecycle event to the property checkers and the event recorder. Examples are a process start
+    /// and a power failure.
+    pub(crate) fn life_event(&mut self, id: EventId, node: NodeId, how: LifeEvent, exit: Option<ExitReason>) {
+        self.kernel.scratch.lives.push((node, how));
+        if self.is_watched() {
+            self.record(id, node, Fact::Life(how, exit));
+        }
+    }
+
+    /// Passes a [`Fact`] to the event recorder and the metrics. A fact is something that happened in the simulation,
+    /// such as the sending of a message. This function is not inlined, because most runs do not record events.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
+        self.kernel.turns_to(Chore::Story);
+        if let Some(signals) = &mut self.kernel.signals {
+            signals.add(id, node, &fact);
+        }
+        if self.metrics.is_on() {
+            self.metrics.take(self.nodes.now, node, &fact, &self.checks.ledger);
+        }
+        let cause = self.kernel.cause;
+        if let Some((moments, scene)) = self.scene() {
+            moments.take(id, cause, node, &fact, scene);
+        }
+        let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
+        self.recorder.record(id, cause, self.nodes.now, node, fact, known);
+        self.kernel.turns_to(Chore::Kernel);
+    }
+
+    /// Reports to the event recorder what happened to a packet, if the packet is a request or a response.
+    pub(crate) fn record_packet(
+        &mut self,
+        id: ConnectionId,
+        direction: Direction,
+        packet: &Packet,
+        event: MessageEvent,
+    ) {
+        if !self.recorder.is_on() {
+            return;
+        }
+        let Some(connection) = self.kernel.network.connections.get(id) else { return };
+        let ((from, to), channel) = (connection.ends(direction), connection.channel);
+        if let Some(fact) = packet_fact(packet, to, channel, event) {
+            // Log what happened to the packet under the simulator event that sent it. Every entry of the event log must
+            // belong to an event. This packet's arrival is not an event, because no process handles the packet.
+            let sent_by = self.kernel.scheduler.cause;
+            let last = EventId(self.kernel.events.saturating_sub(1));
+            if let Some(moments) = &mut self.moments {
+                let World { nodes, metrics, recorder, .. } = self;
+                let scene = Scene { nodes, metrics, names: recorder.names() };
+                moments.take(last, sent_by, from, &fact, scene);
+            }
+            let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
+            self.recorder.record(sent_by, sent_by, self.nodes.now, from, fact, known);
+        }
+    }
+}
+
+/// Describes a request or response packet as a [`Fact`] for the event recorder. Returns `None` for any other packet.
+pub(crate) fn packet_fact(
+    packet: &Packet,
+    to: NodeId,
+    channel: Channel,
+    event: MessageEvent,
+) -> Option<Fact<'_>> {
+    match packet {
+        Packet::Request { version, request, .. } => {
+            Some(Fact::Request { to, channel, version: *version, request, event })
+        }
+        Packet::Response { response, .. } => Some(Fact::Response { to, response, event }),
+        _ => None,
+    }
+}
+
+/// Returns the entries to add to the event log when a node sends a message. The first is always `Sent`. It is followed
+/// by `Held` if an injected fault holds the message back, or by `Lost` if the network drops the message.
+fn send_events(verdict: Verdict) -> impl Iterator<Item = MessageEvent> {
+    let second = match verdict {
+        Verdict::Send | Verdict::Late(_) => None,
+        Verdict::Hold(_) => Some(MessageEvent::Held),
+        Verdict::Lose => Some(MessageEvent::Lost),
+    };
+    std::iter::once(MessageEvent::Sent).chain(second)
+}

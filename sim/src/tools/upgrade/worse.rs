@@ -1,0 +1,148 @@
+//! Finds the built-in scenarios that end worse after an upgrade: they lose more records, or violate another property.
+//!
+//! The expected results in the scenario files select the candidates. Each candidate is then run in both releases,
+//! because a file need not list either of them.
+
+use super::Features;
+use crate::scenarios::builtin;
+use crate::scenarios::eras::{self, has_quorum};
+use crate::scenarios::file::{DeclaredLoss, Scenario, Verdict};
+use crate::scenarios::parse::parse;
+use crate::scenarios::report::judged;
+use crate::scenarios::run::{first_era, run, seed_of};
+use crate::scenarios::source::Source;
+use crate::scenarios::step::Step;
+use crate::scenarios::validate::validate;
+use crate::search::jobs;
+use kafka::era::{Era, Release};
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+/// A built-in scenario that ends worse after an upgrade.
+#[derive(Clone, Debug)]
+pub(crate) struct Worse {
+    pub story: &'static str,
+    /// The scenario's lesson, or its title if it has none.
+    pub lesson: String,
+    /// The lost records and violated properties before and after the upgrade, as text.
+    pub results: [String; 2],
+    /// Whether the cluster used ZooKeeper in one release and KRaft in the other.
+    pub changes_control_plane: bool,
+    /// The features that the scenario uses.
+    pub features: Features,
+    loses_more: bool,
+    violates_more: bool,
+}
+
+/// Returns the built-in scenarios that end worse in `to` than in `from`. Those that lose more records come first.
+pub(crate) fn worse_stories(from: Release, to: Release) -> Vec<Worse> {
+    let all: Vec<_> = builtin::scenarios().collect();
+    let mut found = Vec::new();
+    jobs::in_order(
+        all.len(),
+        |index| worse_story(all[index], from, to),
+        |worse| {
+            found.extend(worse);
+            true
+        },
+    );
+    found
+        .sort_by_key(|worse| (Reverse((worse.loses_more, worse.violates_more)), worse.changes_control_plane));
+    found
+}
+
+/// Takes the name and the text of a built-in scenario, and returns how it ends if that is worse in `to` than in `from`.
+fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) -> Option<Worse> {
+    let parsed = parse(Source::of(story, text)).ok()?;
+    let scenario = &*parsed.scenario;
+    let (before, after) = (nearest_verdicts(scenario, from), nearest_verdicts(scenario, to));
+    let may_be_worse = before.iter().any(|before| after.iter().any(|after| is_worse(before, after)));
+    // A scenario that overrides a rule shows no real release.
+    if !may_be_worse || !scenario.rules.0.is_empty() {
+        return None;
+    }
+    // An `expect` may hold only in the releases that the file lists, and would end the run in any other.
+    let mut unchecked = parsed.clone();
+    Arc::make_mut(&mut unchecked.scenario).steps.retain(|step| !matches!(step.bare(), Step::Expect(_)));
+    let in_release = |release| {
+        let ready = validate(unchecked.clone(), Some(&Era::of(release)), &[]).ok()?;
+        let result = run(&ready, first_era(&ready), seed_of(&ready, None), false).ok()?;
+        (result.unmet.is_none() || result.in_vain).then(|| (result, Features::of(&ready)))
+    };
+    let ((before, mut features), (after, _)) = (in_release(from)?, in_release(to)?);
+    let loses_more = after.figures.lost > before.figures.lost;
+    let violates_more = violates_more(&before.verdict, &after.verdict);
+    // A loss that a setting allows concerns only the clusters that have this setting.
+    let allowed_by = after.verdict.by.filter(|_| !violates_more);
+    features.weak_acks = matches!(allowed_by, Some(DeclaredLoss::AcksNone | DeclaredLoss::AcksLeader));
+    features.unclean_election = allowed_by == Some(DeclaredLoss::UncleanElection);
+    (loses_more || violates_more).then(|| Worse {
+        story,
+        lesson: scenario.lesson.clone().unwrap_or_else(|| scenario.title.clone()),
+        results: [judged(&before), judged(&after)],
+        changes_control_plane: has_quorum(scenario, &before.era) != has_quorum(scenario, &after.era),
+        features,
+        loses_more,
+        violates_more,
+    })
+}
+
+/// Returns the expected results of a scenario with their releases, oldest first.
+fn verdicts(scenario: &Scenario) -> Vec<(Release, &Verdict)> {
+    let listed = scenario.verdicts.0.iter();
+    let mut all: Vec<_> =
+        listed.filter_map(|(name, verdict)| Some((eras::read(name).ok()?.release, verdict))).collect();
+    all.sort_by_key(|(release, _)| *release);
+    all
+}
+
+/// Returns the expected results of the nearest listed releases below and above `release`.
+fn nearest_verdicts(scenario: &Scenario, release: Release) -> Vec<&Verdict> {
+    let all = verdicts(scenario);
+    let below = all.iter().rfind(|(listed, _)| *listed <= release);
+    let above = all.iter().find(|(listed, _)| *listed >= release);
+    below.into_iter().chain(above).map(|(_, verdict)| *verdict).collect()
+}
+
+fn violates_more(before: &Verdict, after: &Verdict) -> bool {
+    after.violates.iter().any(|property| !before.violates.contains(property))
+}
+
+fn is_worse(before: &Verdict, after: &Verdict) -> bool {
+    violates_more(before, after) || after.loses.iter().any(|record| !before.loses.contains(record))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_upgrade_that_the_release_matrix_shows_as_worse_is_reported() {
+        let mut pairs = 0;
+        for (story, text) in builtin::scenarios() {
+            let parsed = parse(Source::of(story, text)).unwrap();
+            for pair in verdicts(&parsed.scenario).windows(2).filter(|_| parsed.scenario.rules.0.is_empty()) {
+                let ((from, before), (to, after)) = (pair[0], pair[1]);
+                if violates_more(before, after) || before.loses.is_empty() && !after.loses.is_empty() {
+                    assert!(worse_story((story, text), from, to).is_some(), "{story}, {from}..{to}");
+                    pairs += 1;
+                }
+            }
+        }
+        assert!(pairs > 20, "only {pairs} upgrades were checked");
+    }
+
+    #[test]
+    fn the_data_loss_of_4_1_is_reported_from_a_release_that_its_scenario_does_not_list() {
+        let [from, to] = ["3.7", "4.1"].map(|name| eras::read(name).unwrap().release);
+        assert_eq!(worse_stories(from, to)[0].story, "quorum/empty-eligible-replica-elected");
+    }
+
+    #[test]
+    fn a_scenario_that_an_upgrade_fixes_is_worse_only_in_the_downgrade() {
+        let story = builtin::scenarios().find(|(name, _)| *name == "truncation/high-watermark").unwrap();
+        let [old, new] = ["0.10.2", "2.8"].map(|name| eras::read(name).unwrap().release);
+        assert!(worse_story(story, old, new).is_none());
+        assert!(worse_story(story, new, old).unwrap().loses_more);
+    }
+}
