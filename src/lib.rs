@@ -36,6 +36,7 @@ pub mod broker;
 pub mod client;
 pub mod command;
 mod common;
+mod compat;
 pub mod config;
 pub mod consumer;
 pub mod controller;

@@ -1,0 +1,1 @@
+//! Conversions between the released, closed error types and the open one.

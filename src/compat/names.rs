@@ -1,0 +1,1 @@
+//! Former names of types, and deprecated functions.
