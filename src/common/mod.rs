@@ -11,6 +11,7 @@ mod component;
 mod controller_states;
 mod coordinator_states;
 mod internal_topics;
+pub(crate) mod operator_error;
 mod quorum;
 pub mod rebalance_event;
 pub mod topic_pattern;
