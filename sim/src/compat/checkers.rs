@@ -56,6 +56,19 @@ pub mod memory {
             Log, Read, Seen, StateChange, StateSeen, duplicate, find, first_disagreement, goes_on_alike,
             holding,
         };
+        use kafka::ids::TopicPartition;
+
+        impl History {
+            /// Returns the observed state of every partition.
+            pub fn ghosts(&self) -> impl Iterator<Item = &CommittedLog> {
+                self.committed_logs()
+            }
+
+            /// Returns the observed state of a partition for modification, and creates it if necessary.
+            pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
+                self.committed_log_mut(partition)
+            }
+        }
     }
 
     pub mod shared_index {

@@ -308,54 +308,55 @@ impl Audit {
         let mut unmatched = PartitionMap::default();
         let mut last: BTreeMap<TopicPartition, Arc<AuditResult>> = BTreeMap::new();
         let accounts = ledger.sends().map(|send| {
-            let ghost = history.get(send.partition);
-            let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
+            let committed_log = history.get(send.partition);
+            let found = committed_log.and_then(|committed_log| disks.find(committed_log, send, ledger));
             copies.clear();
-            if let (Some(ghost), Some(last)) = (ghost, send.last_batch().or(found)) {
+            if let (Some(committed_log), Some(last)) = (committed_log, send.last_batch().or(found)) {
                 // Find the replicas whose logs have the sent batch. In each log, start the search at the index where
                 // the batch of the previous `send()` call was found. That is fast, because records were sent roughly in
                 // log order and the replicas' logs are nearly equal.
                 let place = places.get_or_insert_with(send.partition, || 0);
-                copies.extend(holders(ghost, last, nodes, place, &mut disks));
+                copies.extend(holders(committed_log, last, nodes, place, &mut disks));
             }
             let life = history.lives.get(send.partition);
             let mut removed = None;
             let mut account = AuditResult {
-                name: ghost
+                name: committed_log
                     .filter(|_| send.record == RecordName::Tombstone && is_listed(send, ledger))
-                    .and_then(|ghost| tombstone::name(ghost, life, send, on_disk))
+                    .and_then(|committed_log| tombstone::name(committed_log, life, send, on_disk))
                     .unwrap_or_else(|| names.of(send)),
                 is_named: is_listed(send, ledger),
                 error: error_of(send, nodes),
                 found,
-                fate: match ghost {
-                    Some(ghost) if found.is_none() && ledger.was_never_appended(send) => {
-                        let unmatched = unmatched
-                            .get_or_insert_with(send.partition, || Unmatched::of(ghost, life, ledger, nodes));
+                fate: match committed_log {
+                    Some(committed_log) if found.is_none() && ledger.was_never_appended(send) => {
+                        let unmatched = unmatched.get_or_insert_with(send.partition, || {
+                            Unmatched::of(committed_log, life, ledger, nodes)
+                        });
                         removed = unmatched
                             .take_expired(send)
                             .map(|removal| Removed::of(removal, send.count as u64, nodes));
                         if removed.is_some() {
-                            Fate::Deleted(ghost.deleted)
+                            Fate::Deleted(committed_log.deleted)
                         } else {
                             unmatched.fate_of(send, is_listed(send, ledger))
                         }
                     }
                     // With `acks=0` the producer receives no offset, so the record's batch may be unknown. In that case
                     // use `found`, the batch in the logs that contains the record's value.
-                    Some(ghost) => {
+                    Some(committed_log) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let last = send.last_batch().or(found);
-                        let mut fate = fate(ghost, &history.reused, send, last, nodes, &copies);
+                        let mut fate = fate(committed_log, &history.reused, send, last, nodes, &copies);
                         if let (Some(life), Some(last)) = (life, last) {
-                            removed = Ending { ghost, life, ledger, nodes }.removed(
+                            removed = Ending { committed_log, life, ledger, nodes }.removed(
                                 send,
                                 last,
                                 &mut fate,
                                 &mut copies,
                             );
                         }
-                        disks.in_transaction(ghost, send, fate, ledger)
+                        disks.in_transaction(committed_log, send, fate, ledger)
                     }
                     None => Fate::NotPromised,
                 },
@@ -443,14 +444,20 @@ impl Disks<'_> {
 
     /// Returns the final state of a transactional record that is in the leader's log. The state depends on whether the
     /// transaction is committed, aborted or still open.
-    fn in_transaction(&mut self, ghost: &CommittedLog, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
+    fn in_transaction(
+        &mut self,
+        committed_log: &CommittedLog,
+        send: &Send,
+        fate: Fate,
+        ledger: &Ledger,
+    ) -> Fate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
         };
-        let Some(leader) = ghost.current_leader().filter(|_| fate == Fate::Kept) else { return fate };
+        let Some(leader) = committed_log.current_leader().filter(|_| fate == Fate::Kept) else { return fate };
         let read = self.read;
         let decided = self.decided.entry(send.partition).or_insert_with(|| {
-            let log = read(ghost.replicas[leader].node, send.partition);
+            let log = read(committed_log.replicas[leader].node, send.partition);
             let mut decided = decided(&log);
             let named = |batch: &RecordBatch| {
                 let offset = batch.header.base_offset;
@@ -478,7 +485,7 @@ impl Disks<'_> {
     /// Searches the replicas' logs for the value of a sent record, and returns the batch that contains it. This is
     /// needed if the producer received no offset. If several replicas have the record, the current leader's batch is
     /// preferred.
-    fn find(&mut self, ghost: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
+    fn find(&mut self, committed_log: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
         // Search only if the batch is unknown and the record can be recognized by its value. That value must be a short
         // text from the scenario.
         if send.batch.is_some() || !is_listed(send, ledger) {
@@ -487,15 +494,15 @@ impl Disks<'_> {
         let (read, life) = (self.read, self.history.lives.get(send.partition));
         let named = self.named.entry(send.partition).or_insert_with(|| {
             let mut named: BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>> = BTreeMap::new();
-            for node in ghost.replicas.iter().map(|seen| seen.node) {
-                for batch in read(node, ghost.partition) {
+            for node in committed_log.replicas.iter().map(|seen| seen.node) {
+                for batch in read(node, committed_log.partition) {
                     let held = (node, original(&batch, life));
                     names_in(&batch).into_iter().for_each(|name| named.entry(name).or_default().push(held));
                 }
             }
             named
         });
-        let leader = ghost.current_leader().map(|index| ghost.replicas[index].node);
+        let leader = committed_log.current_leader().map(|index| committed_log.replicas[index].node);
         let is_free = |(_, batch): &&(NodeId, BatchInfo)| {
             ledger.send_of(send.partition, batch).is_none_or(|other| other.id == send.id)
         };
@@ -534,7 +541,7 @@ fn names_in(batch: &RecordBatch) -> Vec<RecordName> {
 /// Returns the nodes that have a copy of a batch. `place` is a hint that speeds up the search: the position at which
 /// the batch is expected in a replica's list of batches. The function updates the hint for the next call.
 fn holders<'a>(
-    ghost: &'a CommittedLog,
+    committed_log: &'a CommittedLog,
     batch: BatchInfo,
     nodes: &'a Nodes,
     place: &'a mut usize,
@@ -549,21 +556,21 @@ fn holders<'a>(
                 .unwrap_or_else(|| seen.batches.partition_point(|held| held.base_offset < batch.base_offset));
             is_at(*place)
         };
-        match (knows, ghost.damaged.contains(&seen.node)) {
+        match (knows, committed_log.damaged.contains(&seen.node)) {
             (true, false) => listed(),
-            (true, true) => listed() && disks.hold(seen.node, ghost.partition, &batch),
-            (false, _) => disks.hold(seen.node, ghost.partition, &batch),
+            (true, true) => listed() && disks.hold(seen.node, committed_log.partition, &batch),
+            (false, _) => disks.hold(seen.node, committed_log.partition, &batch),
         }
     };
-    ghost.replicas.iter().filter(holds).map(|seen| seen.node)
+    committed_log.replicas.iter().filter(holds).map(|seen| seen.node)
 }
 
-fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> bool {
-    ghost.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
+fn has_damaged_copy(committed_log: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> bool {
+    committed_log.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
 }
 
 fn fate(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     reused: &ReusedOffsets,
     send: &Send,
     batch: Option<BatchInfo>,
@@ -576,15 +583,16 @@ fn fate(
     let (Outcome::Acked(..), Some(batch)) = (&send.outcome, batch) else {
         return Fate::NotPromised;
     };
-    let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-    if ghost.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node)) {
+    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+    if committed_log.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node))
+    {
         return Fate::TopicDeleted;
     }
     // A record below the log start offset counts as deleted, even if its bytes are still on disk. The record counts as
     // kept if a crash has lowered the log start offset and so restored it.
-    let start = leader.map_or(ghost.deleted, |leader| leader.start).min(ghost.ordered);
+    let start = leader.map_or(committed_log.deleted, |leader| leader.start).min(committed_log.ordered);
     // A new record at a reused offset was not meant by the earlier request to delete that offset.
-    let is_lost_anew = reused.has_lost_new_batch(ghost, &batch);
+    let is_lost_anew = reused.has_lost_new_batch(committed_log, &batch);
     match leader {
         _ if start > batch.last_offset && is_lost_anew => {}
         _ if start > batch.last_offset => return Fate::Deleted(start),
@@ -598,23 +606,25 @@ fn fate(
             }
             // A record whose copy on the leader is damaged does not count as lost while another replica has an intact
             // copy. That replica may be elected leader later.
-            if has_damaged_copy(ghost, leader, &batch) && !copies.is_empty() {
+            if has_damaged_copy(committed_log, leader, &batch) && !copies.is_empty() {
                 return Fate::Waiting;
             }
         }
         None if !copies.is_empty() => return Fate::Waiting,
         None => {}
     }
-    let earlier =
-        reused.of(ghost.partition).filter(|reuse| reuse.had_deleted(&batch)).map(|reuse| reuse.offsets.end);
-    let deleted = earlier.fold(ghost.deleted, Offset::max).min(ghost.ordered);
+    let earlier = reused
+        .of(committed_log.partition)
+        .filter(|reuse| reuse.had_deleted(&batch))
+        .map(|reuse| reuse.offsets.end);
+    let deleted = earlier.fold(committed_log.deleted, Offset::max).min(committed_log.ordered);
     if deleted > batch.last_offset && !is_lost_anew {
         return Fate::Deleted(deleted);
     }
     let declared = match send.acks {
         Acks::None => Some("acks=0"),
-        Acks::Leader if !ghost.lost.iter().any(|(old, _)| old.batch == batch) => Some("acks=1"),
-        _ => ghost
+        Acks::Leader if !committed_log.lost.iter().any(|(old, _)| old.batch == batch) => Some("acks=1"),
+        _ => committed_log
             .lost
             .iter()
             .rev()
@@ -622,11 +632,14 @@ fn fate(
             .and_then(|(_, declared)| *declared)
             // Determine now whether the settings allow the loss, because the batch may not be listed as lost yet. The
             // checkers list it only when a replica that lacks it becomes leader.
-            .or_else(|| ghost.excuse(&batch))
+            .or_else(|| committed_log.excuse(&batch))
             .map(|d| d.name()),
     };
-    let damaged = ghost.replicas.iter().find(|seen| seen.alive && has_damaged_copy(ghost, seen, &batch));
-    let how = match (damaged, ghost.down_with_data_loss(&batch), ghost.last_drop(&batch)) {
+    let damaged = committed_log
+        .replicas
+        .iter()
+        .find(|seen| seen.alive && has_damaged_copy(committed_log, seen, &batch));
+    let how = match (damaged, committed_log.down_with_data_loss(&batch), committed_log.last_drop(&batch)) {
         (Some(seen), ..) if copies.is_empty() => {
             format!("the record's last copy, on {}, fails its CRC check", nodes.name(seen.node))
         }

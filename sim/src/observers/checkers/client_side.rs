@@ -269,7 +269,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let mut read: BTreeMap<TopicPartition, BTreeMap<u32, Vec<Offset>>> = BTreeMap::new();
     for partition in client_side.read_to.keys() {
         let by_crc = read.entry(*partition).or_default();
-        for one in history.get(*partition).into_iter().flat_map(|ghost| ghost.reads.iter()) {
+        for one in history.get(*partition).into_iter().flat_map(|committed_log| committed_log.reads.iter()) {
             by_crc.entry(one.crc).or_default().push(one.base_offset);
         }
         for (crc, offsets) in by_crc.iter().filter(|(_, offsets)| offsets.len() > 1) {
@@ -345,13 +345,15 @@ struct LostBatches<'a> {
 
 impl LostBatches<'_> {
     fn has(&mut self, send: &Send) -> bool {
-        let (Some(batch), Some(ghost)) = (send.batch, self.history.get(send.partition)) else { return false };
-        if let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) {
+        let (Some(batch), Some(committed_log)) = (send.batch, self.history.get(send.partition)) else {
+            return false;
+        };
+        if let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) {
             return leader.start <= batch.last_offset
                 && find(&leader.batches, batch.base_offset) != Some(&batch);
         }
         let dropped = self.dropped.entry(send.partition).or_insert_with(|| {
-            ghost.drops.iter().map(|drop| (drop.batch.base_offset, drop.batch.crc)).collect()
+            committed_log.drops.iter().map(|drop| (drop.batch.base_offset, drop.batch.crc)).collect()
         });
         dropped.contains(&(batch.base_offset, batch.crc))
     }

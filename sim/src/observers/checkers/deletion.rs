@@ -128,10 +128,11 @@ pub(super) fn is_of_deleted_topic(
     nodes: &Nodes,
     at: Time,
 ) -> bool {
-    let (Some(deleted), Some(ghost)) = (history.deleted.get(partition), history.get(partition)) else {
+    let (Some(deleted), Some(committed_log)) = (history.deleted.get(partition), history.get(partition))
+    else {
         return false;
     };
-    let only_deleted_reaches = |offset| ghost.committed_end() < offset && offset <= deleted.end;
+    let only_deleted_reaches = |offset| committed_log.committed_end() < offset && offset <= deleted.end;
     match delivery {
         Delivery::Acked { send, base_offset: Some(offset), broker, .. } => {
             let Some(send) = ledger.get(*send) else { return false };
@@ -141,26 +142,30 @@ pub(super) fn is_of_deleted_topic(
                 other.producer == send.producer
                     && matches!(other.outcome, Outcome::Acked(told, _) if told == at)
             };
-            let batch = ghost.replica_of(*broker).and_then(|seen| holding(&seen.batches, *offset));
+            let batch = committed_log.replica_of(*broker).and_then(|seen| holding(&seen.batches, *offset));
             let is_in_new_log =
                 batch.is_some_and(|batch| ledger.send_of(partition, batch).is_none_or(shares_batch));
             *offset < deleted.end && send.at <= deleted.last_append && !is_in_new_log
         }
         Delivery::Polled { position, batches, .. } if batches.is_empty() => only_deleted_reaches(*position),
         Delivery::Polled { batches, .. } => batches.iter().any(|batch: &RecordBatch| {
-            deleted.holds(batch.header.base_offset, batch.header.crc) && !is_committed(batch, ghost)
+            deleted.holds(batch.header.base_offset, batch.header.crc) && !is_committed(batch, committed_log)
         }),
-        Delivery::EndOffset { offset, .. } => only_deleted_reaches(*offset) || is_still_led(ghost, nodes),
-        Delivery::PositionReset { .. } | Delivery::OffsetOutOfRange { .. } => is_still_led(ghost, nodes),
+        Delivery::EndOffset { offset, .. } => {
+            only_deleted_reaches(*offset) || is_still_led(committed_log, nodes)
+        }
+        Delivery::PositionReset { .. } | Delivery::OffsetOutOfRange { .. } => {
+            is_still_led(committed_log, nodes)
+        }
         _ => false,
     }
 }
 
 /// Returns whether this partition's topic was deleted and recreated, and a broker still acts as leader of the old
 /// partition.
-fn is_still_led(ghost: &CommittedLog, nodes: &Nodes) -> bool {
+fn is_still_led(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
     nodes.brokers().any(|(node, broker)| {
-        broker.replica(ghost.partition).is_some_and(|view| view.role == Role::Leader)
-            && ghost.replica(node).is_none()
+        broker.replica(committed_log.partition).is_some_and(|view| view.role == Role::Leader)
+            && committed_log.replica(node).is_none()
     })
 }

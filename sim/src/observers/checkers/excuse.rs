@@ -48,23 +48,24 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
 
 /// Returns an acceptable reason for a partition to be unavailable, if there is one. Either its topic is being deleted,
 /// or none of its replicas may be elected.
-pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
-    let state = ghost.state.as_ref()?;
+pub fn excuse(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
+    let state = committed_log.state.as_ref()?;
     // A ZooKeeper controller elects no leader for a topic that is marked for deletion, and does not tell the leader
     // when it removes a replica from the ISR. A new controller deletes no replica of that topic while one is offline.
-    let is_marked = nodes.has_zookeeper() && nodes.control_plane().is_being_deleted(ghost.partition.topic);
-    if is_marked || ghost.deletion == Deletion::Begun {
+    let is_marked =
+        nodes.has_zookeeper() && nodes.control_plane().is_being_deleted(committed_log.partition.topic);
+    if is_marked || committed_log.deletion == Deletion::Begun {
         return Some("the topic is being deleted".to_owned());
     }
-    let can_lead = |seen: &Seen| seen.alive && ghost.in_controller_isr(seen);
-    if ghost.replicas.iter().any(can_lead) {
+    let can_lead = |seen: &Seen| seen.alive && committed_log.in_controller_isr(seen);
+    if committed_log.replicas.iter().any(can_lead) {
         return None;
     }
     let allows_unclean = |seen: &Seen| {
-        let view = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        let view = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, committed_log.partition));
         view.is_some_and(|view| view.log.config().unclean_leader_election)
     };
-    if ghost.replicas.iter().any(|seen| seen.alive && allows_unclean(seen)) {
+    if committed_log.replicas.iter().any(|seen| seen.alive && allows_unclean(seen)) {
         return None;
     }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
@@ -77,8 +78,10 @@ pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
 }
 
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.
-pub(super) fn is_below_minimum(ghost: &CommittedLog, nodes: &Nodes) -> bool {
-    let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { return false };
-    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+pub(super) fn is_below_minimum(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
+    let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) else {
+        return false;
+    };
+    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, committed_log.partition));
     view.is_some_and(|view| leader.isr.len() < view.min_insync_replicas)
 }

@@ -303,10 +303,10 @@ impl Ledger {
             Delivery::Transaction { call, result } => self.transactions.on_told(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
                 let batch = base_offset.and_then(|offset| {
-                    let ghost = history.get(*partition)?;
-                    let seen = ghost.replica_of(*broker)?;
+                    let committed_log = history.get(*partition)?;
+                    let seen = committed_log.replica_of(*broker)?;
                     // Retention may have deleted the batch while the response was delayed.
-                    let deleted = || ghost.committed_with(offset).filter(|_| offset < seen.start);
+                    let deleted = || committed_log.committed_with(offset).filter(|_| offset < seen.start);
                     let there = holding(&seen.batches, offset).copied().or_else(|| Some(deleted()?.batch));
                     // Find the batch that the acknowledgement refers to. For an idempotent producer, take the batch at
                     // the acknowledged offset in the leader's log, even if an earlier leader appended it: the request
@@ -326,9 +326,11 @@ impl Ledger {
                     // acknowledged offset. The broker may have become a follower and truncated the batch while its
                     // response was delayed. Or it may have acknowledged a retry as a duplicate of a batch that it had
                     // already truncated.
-                    let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
-                    let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
-                    let known = own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch));
+                    let own = there.filter(|batch| !repeats && committed_log.has_led(seen.node, batch.epoch));
+                    let own =
+                        own.or_else(|| committed_log.cut_as_leader(seen.node, offset, self.get(*send)?.at));
+                    let known =
+                        own.or(there).or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
                     known.or_else(|| history.lives.get(*partition)?.expired_uncommitted_at(offset))
                 });
                 let rest = batch.map_or(Vec::new(), |batch| {
@@ -476,7 +478,8 @@ impl Ledger {
         if first.last_offset > first.base_offset || first.epoch != LeaderEpoch::NONE {
             return Vec::new();
         }
-        let log = history.get(partition).and_then(|ghost| Some(&ghost.replica_of(broker)?.batches));
+        let log =
+            history.get(partition).and_then(|committed_log| Some(&committed_log.replica_of(broker)?.batches));
         let Some(log) = log else { return Vec::new() };
         let after = log.partition_point(|batch| batch.base_offset <= first.base_offset);
         let same = |batch: &&BatchInfo| batch.max_timestamp == first.max_timestamp;
@@ -648,21 +651,24 @@ impl Ledger {
 
     /// Returns the start of a violation message, which names a committed batch and says when it was acknowledged or
     /// committed.
-    pub fn promise(&self, ghost: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
+    pub fn promise(&self, committed_log: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
         let batch = &committed.batch;
-        let partition_and_offset =
-            format!("{partition} offset {offset}", partition = ghost.partition, offset = batch.base_offset);
-        match self.send_of(ghost.partition, batch).map(|send| (send, &send.outcome)) {
+        let partition_and_offset = format!(
+            "{partition} offset {offset}",
+            partition = committed_log.partition,
+            offset = batch.base_offset
+        );
+        match self.send_of(committed_log.partition, batch).map(|send| (send, &send.outcome)) {
             Some((send, Outcome::Acked(at, _))) => format!(
                 "{record} ({partition_and_offset}), acked at {time} ms with acks={acks}",
-                record = self.name(ghost.partition, batch),
+                record = self.name(committed_log.partition, batch),
                 time = at.millis(),
                 acks = acks_name(send.acks)
             ),
             _ => format!(
                 "{record} ({partition_and_offset}), committed at {time} ms when the high watermark of {leader} \
                  passed it",
-                record = self.name(ghost.partition, batch),
+                record = self.name(committed_log.partition, batch),
                 time = committed.at.millis(),
                 leader = nodes.name(committed.by)
             ),

@@ -14,7 +14,8 @@
 //! 1. After every event the simulation kernel reports which replicas changed ([`Observed::marks`]).
 //! 2. [`history`] compares each changed replica with its last observed state and produces a [`history::Change`]. The
 //!    change describes appends, truncations, and changes of the high watermark and the role. [`history`] also updates
-//!    each partition's committed log ([`committed_log`]), which lists the records that a leader's high watermark has passed.
+//!    each partition's committed log ([`committed_log`]), which lists the records that a leader's high watermark has
+//!    passed.
 //! 3. Every checker inspects the change through a read-only view of the node, and reports each problem as a
 //!    [`Finding`].
 //! 4. The first finding for each property, partition and offset becomes a [`Violation`]. The run continues.
@@ -232,11 +233,11 @@ impl Context<'_> {
     fn find(
         &mut self,
         info: &PropertyInfo,
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         offset: Offset,
         report: impl FnOnce() -> Vec<String>,
     ) {
-        self.find_in(info, ghost.partition, offset, report);
+        self.find_in(info, committed_log.partition, offset, report);
     }
 
     /// Reports a violation of a property in the given partition. Unlike `find`, this method needs no `CommittedLog`, so
@@ -456,8 +457,8 @@ impl Checks {
             self.client_side.on_handed(*client, handed);
             self.consumption.on_handed(*client, handed, nodes);
             if let Handed::Deletion(partition, before) = handed {
-                let ghost = self.history.ghost_mut(*partition);
-                ghost.ordered = ghost.ordered.max(*before);
+                let committed_log = self.history.committed_log_mut(*partition);
+                committed_log.ordered = committed_log.ordered.max(*before);
             }
             if let Handed::TopicDeletion(topic) = handed {
                 self.history.order_deletion(*topic);
@@ -511,17 +512,17 @@ impl Checks {
                 ledger.transactions.partition_exists(change.partition);
                 let mut context = Context { at, event, nodes, ledger, force, findings };
                 let added = history.read_added(change.partition, nodes);
-                let ghost = history.ghost_mut(change.partition);
-                one_active_controller::on_state(&change, ghost, &mut context);
-                isr_subset::on_state(ghost, &added, &mut context);
-                eligible_isr::on_state(&change, ghost, &mut context);
-                log_matching::on_state(ghost, &mut context);
-                candidate_completeness::on_state(ghost, &mut context);
-                quorum_superset::on_state(ghost, &mut context);
-                let lost_before = ghost.lost.len();
-                let missing = leader_completeness::on_state(ghost, &mut context);
-                consistent_read::on_leader_without(&missing, ghost, &mut context);
-                recheck_isr_members(lost_before, ghost, &mut context);
+                let committed_log = history.committed_log_mut(change.partition);
+                one_active_controller::on_state(&change, committed_log, &mut context);
+                isr_subset::on_state(committed_log, &added, &mut context);
+                eligible_isr::on_state(&change, committed_log, &mut context);
+                log_matching::on_state(committed_log, &mut context);
+                candidate_completeness::on_state(committed_log, &mut context);
+                quorum_superset::on_state(committed_log, &mut context);
+                let lost_before = committed_log.lost.len();
+                let missing = leader_completeness::on_state(committed_log, &mut context);
+                consistent_read::on_leader_without(&missing, committed_log, &mut context);
+                recheck_isr_members(lost_before, committed_log, &mut context);
             }
         }
         if let Some((node, turns)) = observed.spun {
@@ -535,23 +536,27 @@ impl Checks {
                 groups.on_mark(*node, *partition, nodes, at);
                 at_least_once.on_commits(groups, history, &mut context);
             }
-            let Some((change, view, ghost, ever_deleted)) = history.on_mark(*node, *partition, nodes, at)
+            let Some((change, view, committed_log, ever_deleted)) =
+                history.on_mark(*node, *partition, nodes, at)
             else {
                 turned.push((*node, *partition));
-                stopped_in_turn::on_deletion(history.ghost_mut(*partition), &mut context);
+                stopped_in_turn::on_deletion(history.committed_log_mut(*partition), &mut context);
                 continue;
             };
             if change.role_changed || change.isr_changed || change.minimum_changed {
                 turned.push((*node, *partition));
             }
             if view.role == Role::Leader && ledger.awaits_appends(*partition) {
-                ledger.on_append(*partition, ghost.replicas[change.index].batches.iter_from(change.kept));
+                ledger.on_append(
+                    *partition,
+                    committed_log.replicas[change.index].batches.iter_from(change.kept),
+                );
             }
             let mut context = Context { at, event, nodes, ledger, force, findings };
-            isr_shrinks::on_change(&change, &view, moved_clocks, ghost, &mut context);
-            check_change(&change, &view, ghost, ever_deleted, &mut context);
-            reset_for_cause.on_change(&change, ghost);
-            stable_offset_monotone.on_change(&change, &view, ghost, &mut context);
+            isr_shrinks::on_change(&change, &view, moved_clocks, committed_log, &mut context);
+            check_change(&change, &view, committed_log, ever_deleted, &mut context);
+            reset_for_cause.on_change(&change, committed_log);
+            stable_offset_monotone.on_change(&change, &view, committed_log, &mut context);
         }
         for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
             if self.take_if_of_deleted_topic((*node, delivery), &observed, nodes, findings) {

@@ -35,8 +35,12 @@ impl Checks {
     /// Returns the properties that a run which ended at the time `now` did not check, by partition.
     pub(crate) fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
         let (mut all, untouched) = (Vec::new(), LogLife::default());
-        for ghost in self.history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name())) {
-            let partition = ghost.partition;
+        for committed_log in self
+            .history
+            .committed_logs()
+            .filter(|committed_log| !is_internal(committed_log.partition.topic.name()))
+        {
+            let partition = committed_log.partition;
             let life = self.history.lives.get(partition).unwrap_or(&untouched);
             let replicas = nodes.brokers().filter_map(|(_, broker)| nodes.replica(broker, partition));
             let configs: Vec<&TopicConfig> = replicas.map(|view| view.log.config()).collect();
@@ -65,7 +69,7 @@ impl Checks {
             }
             if life.is_compacted() || is_compacted {
                 add(compaction_keeps_latest::INFO.name, why_compaction_is_unchecked(life));
-                add(compacted_replicas_agree::INFO.name, why_replicas_are_not_compared(ghost, life));
+                add(compacted_replicas_agree::INFO.name, why_replicas_are_not_compared(committed_log, life));
             }
         }
         all
@@ -108,14 +112,14 @@ fn why_compaction_is_unchecked(life: &LogLife) -> Option<&'static str> {
 }
 
 /// Returns why `compacted-replicas-agree` was not checked in a partition at the end of the run, or `None` if it was.
-fn why_replicas_are_not_compared(ghost: &CommittedLog, life: &LogLife) -> Option<&'static str> {
+fn why_replicas_are_not_compared(committed_log: &CommittedLog, life: &LogLife) -> Option<&'static str> {
     if !has_compaction_removed_records(life) {
         Some(NOTHING_COMPACTED)
-    } else if let Some(exception) = compacted_replicas_agree::exception(ghost) {
+    } else if let Some(exception) = compacted_replicas_agree::exception(committed_log) {
         Some(exception)
     } else if life.cleaned.is_empty() {
         Some("the compacted batches were deleted")
-    } else if ghost.current_leader().is_none() {
+    } else if committed_log.current_leader().is_none() {
         Some("there is no leader")
     } else {
         (!life.were_replicas_compared).then_some("no in-sync follower could be compared with the leader")

@@ -37,11 +37,15 @@ impl Checks {
     /// [`Checks::check_stored_logs`] runs the comparison.
     pub(crate) fn compare_compacted_replicas(&mut self) {
         let history = &self.history;
-        let cleaned = history
-            .ghosts()
-            .filter(|ghost| history.lives.get(ghost.partition).is_some_and(|life| !life.cleaned.is_empty()));
-        let led = cleaned.filter_map(|ghost| {
-            Some((ghost.replicas[ghost.current_leader()?].node, ghost.partition, Task::Isr))
+        let cleaned = history.committed_logs().filter(|committed_log| {
+            history.lives.get(committed_log.partition).is_some_and(|life| !life.cleaned.is_empty())
+        });
+        let led = cleaned.filter_map(|committed_log| {
+            Some((
+                committed_log.replicas[committed_log.current_leader()?].node,
+                committed_log.partition,
+                Task::Isr,
+            ))
         });
         self.history.lives.tasks = led.collect();
     }
@@ -73,7 +77,8 @@ impl Checks {
             let Checks { history, ledger, force, clocks, .. } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
             let log_on = |node| Some(nodes.replica(nodes.broker(node)?, partition)?.log);
-            let (Some(log), Some((ghost, life))) = (log_on(node), history.with_life_mut(partition)) else {
+            let (Some(log), Some((committed_log, life))) = (log_on(node), history.with_life_mut(partition))
+            else {
                 continue;
             };
             let mut read = |node, life: &mut LogLife| {
@@ -105,24 +110,25 @@ impl Checks {
                         .map_or(config.delete_retention, |stored| stored.delete_retention);
                     let cleaning =
                         Cleaning { node, before: &before, clock, delete_retention, is_indexed: &is_indexed };
-                    let outcome = compaction_keeps_latest::on_cleaning(&cleaning, ghost, life, &mut context);
+                    let outcome =
+                        compaction_keeps_latest::on_cleaning(&cleaning, committed_log, life, &mut context);
                     life.was_compaction_checked |= outcome.is_some();
                     outcome.unwrap_or_default().store(life);
                 }
                 Task::Isr => {
-                    ghost.replicas.iter().for_each(|seen| read(seen.node, life));
+                    committed_log.replicas.iter().for_each(|seen| read(seen.node, life));
                     let open_transaction = |node, producer| log_on(node)?.open_transaction(producer);
                     life.were_replicas_compared =
-                        compacted_replicas_agree::check(ghost, life, &open_transaction, &mut context);
+                        compacted_replicas_agree::check(committed_log, life, &open_transaction, &mut context);
                 }
             }
             // Compaction may remove a record because a later, uncommitted record has the same key. A truncation can
             // then leave the key without a value, so the check below searches for other records with that key. Read the
             // logs of all replicas first, because those records may be in another replica's active segment.
             if !life.at_risk.is_empty() {
-                ghost.replicas.iter().for_each(|seen| read(seen.node, life));
+                committed_log.replicas.iter().for_each(|seen| read(seen.node, life));
             }
-            compaction_keeps_latest::on_truncation(ghost, life, &mut context);
+            compaction_keeps_latest::on_truncation(committed_log, life, &mut context);
         }
         self.record_violations(findings, at, event);
         rewritten

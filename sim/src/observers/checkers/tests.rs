@@ -106,9 +106,9 @@ impl Small {
         let names = ["zookeeper", "broker-1", "broker-2", "broker-3", "producer-1", "consumer-1"];
         let nodes = Nodes { slots: names.map(slot).into(), ..Nodes::default() };
         let mut history = History::default();
-        let ghost = history.ghost_mut(partition());
+        let committed_log = history.committed_log_mut(partition());
         let isr: Vec<BrokerId> = (1..=3).map(BrokerId).collect();
-        ghost.replicas = (1..=3)
+        committed_log.replicas = (1..=3)
             .map(|id| {
                 let batches = log(logs[id as usize - 1]);
                 Seen {
@@ -132,7 +132,7 @@ impl Small {
             })
             .collect();
         let assigned = isr.clone();
-        ghost.state = Some(StateSeen {
+        committed_log.state = Some(StateSeen {
             leader: BrokerId(1),
             leader_epoch: LeaderEpoch(epoch),
             isr,
@@ -152,40 +152,40 @@ impl Small {
         }
     }
 
-    fn ghost(&mut self) -> &mut CommittedLog {
-        self.history.ghost_mut(partition())
+    fn committed_log(&mut self) -> &mut CommittedLog {
+        self.history.committed_log_mut(partition())
     }
 
     fn commit(mut self, text: &str) -> Small {
         let committed =
             log(text).into_iter().map(|batch| Committed { batch, at: Time(1), by: NodeId(1), minimum: 1 });
-        self.ghost().committed = committed.collect();
+        self.committed_log().committed = committed.collect();
         self
     }
 
     /// Notifies the checkers that the replica on broker `id` has changed. Returns the names of the violated properties.
     fn change(&mut self, id: u16, tweak: impl FnOnce(&mut Change)) -> Vec<&'static str> {
-        let kept = self.ghost().replicas[usize::from(id) - 1].batches.len();
-        let mut change = plain_change(id, kept, self.ghost().committed.len());
+        let kept = self.committed_log().replicas[usize::from(id) - 1].batches.len();
+        let mut change = plain_change(id, kept, self.committed_log().committed.len());
         tweak(&mut change);
         let Small { nodes, history, ledger, force, findings, resets, .. } = self;
         findings.clear();
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
-        let ghost = history.ghost_mut(partition());
-        restart_keeps::on_change(&change, ghost, &mut context);
-        start_as_ordered::on_change(&change, ghost, ghost.deleted, &mut context);
-        resets.on_change(&change, ghost);
-        high_watermark_monotone::on_change(&change, ghost, &mut context);
-        min_isr_high_watermark::on_change(&change, ghost, &mut context);
-        one_leader_per_epoch::on_change(&change, ghost, &mut context);
-        prefix_per_epoch::on_change(&change, ghost, &mut context);
-        log_matching::on_change(&change, ghost, &mut context);
-        weak_isr::on_change(&change, ghost, &mut context);
-        candidate_completeness::on_change(&change, ghost, &mut context);
-        let missing = leader_completeness::on_change(&change, ghost, &mut context);
-        consistent_read::on_leader_without(&missing, ghost, &mut context);
-        acked_durable::on_change(&change, ghost, &mut context);
-        exactly_once_append::on_change(&change, ghost, &mut context);
+        let committed_log = history.committed_log_mut(partition());
+        restart_keeps::on_change(&change, committed_log, &mut context);
+        start_as_ordered::on_change(&change, committed_log, committed_log.deleted, &mut context);
+        resets.on_change(&change, committed_log);
+        high_watermark_monotone::on_change(&change, committed_log, &mut context);
+        min_isr_high_watermark::on_change(&change, committed_log, &mut context);
+        one_leader_per_epoch::on_change(&change, committed_log, &mut context);
+        prefix_per_epoch::on_change(&change, committed_log, &mut context);
+        log_matching::on_change(&change, committed_log, &mut context);
+        weak_isr::on_change(&change, committed_log, &mut context);
+        candidate_completeness::on_change(&change, committed_log, &mut context);
+        let missing = leader_completeness::on_change(&change, committed_log, &mut context);
+        consistent_read::on_leader_without(&missing, committed_log, &mut context);
+        acked_durable::on_change(&change, committed_log, &mut context);
+        exactly_once_append::on_change(&change, committed_log, &mut context);
         self.found()
     }
 
@@ -303,11 +303,11 @@ fn leader_and_candidate_completeness() {
     // Two kinds of replica may lack committed records without a violation. The first is a replica outside the ISR,
     // because it cannot be elected. The second is a deposed leader that is still in an older leader epoch.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 1, 2).commit("a0 b0");
-    small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
-    small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(3, |change| change.cut = true), [""; 0]);
     let mut small = Small::new(["a0", "a0 b0", "a0 b0"], 1, 1).commit("a0 b0");
-    let state = small.ghost().state.as_mut().expect("a state");
+    let state = small.committed_log().state.as_mut().expect("a state");
     (state.leader, state.leader_epoch, state.isr) = (BrokerId(2), LeaderEpoch(2), vec![BrokerId(2)]);
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 }
@@ -321,30 +321,30 @@ fn log_matching_and_prefix_per_epoch() {
     // In this test, two logs differ at an offset that is below the high watermark of only one of the replicas. That is
     // not a violation, because no consumer can read both records.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
-    small.ghost().replicas[1].high_watermark = Offset(1);
-    small.ghost().replicas[0].isr.clear();
+    small.committed_log().replicas[1].high_watermark = Offset(1);
+    small.committed_log().replicas[0].isr.clear();
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
     // After an unclean election, a replica outside the ISR may differ from the leader, because it has not truncated its
     // log yet. That is not a violation.
     let mut small = Small::new(["a0 b1", "a0 c0", "a0 b1"], 1, 2);
-    small.ghost().unclean = Some(LeaderEpoch(1));
-    small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
-    small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
+    small.committed_log().unclean = Some(LeaderEpoch(1));
+    small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
+    small.committed_log().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
 
     // The ISR members lost a record in a power loss. A replica outside the ISR still has a record at that offset. The
     // logs differ, but that is not a violation.
     let mut small = Small::new(["a0 b1", "a0 c0", "a0 b1"], 1, 2).commit("a0");
-    let lost = small.ghost().committed.iter().last().expect("a committed batch").clone();
-    small.ghost().lost.push((lost, Some(Declared::PowerLoss)));
-    small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
-    small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
+    let lost = small.committed_log().committed.iter().last().expect("a committed batch").clone();
+    small.committed_log().lost.push((lost, Some(Declared::PowerLoss)));
+    small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
+    small.committed_log().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
 
     // The checkers must accept logs that differ only at offsets that DeleteRecords or retention has deleted.
     for (deleted, expected) in [(0, true), (1, false)] {
         let mut small = Small::new(["a1 b1", "c0 b1", "a1"], 1, 2);
-        small.ghost().deleted = Offset(deleted);
+        small.committed_log().deleted = Offset(deleted);
         let found = small.change(1, |change| change.cut = true);
         assert_eq!(found.contains(&"log-matching"), expected, "deleted below {deleted}");
     }
@@ -359,9 +359,9 @@ fn log_matching_and_prefix_per_epoch() {
     // recover.
     for (minimum, machines, expected) in [(1, 1, vec![]), (2, 1, vec!["prefix-per-epoch"]), (2, 2, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
-        small.ghost().min_insync_replicas = minimum;
+        small.committed_log().min_insync_replicas = minimum;
         let batch = log("a0 b0")[1];
-        small.ghost().drops.extend((1..=machines).map(|node| Drop {
+        small.committed_log().drops.extend((1..=machines).map(|node| Drop {
             batch,
             node: NodeId(node),
             at: Time::ZERO,
@@ -375,7 +375,7 @@ fn log_matching_and_prefix_per_epoch() {
     // that case, two replicas may have different records at the same offset and leader epoch.
     for (deleted_in, expected) in [(-1, vec!["prefix-per-epoch"]), (3, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
-        small.ghost().has_left.push((NodeId(1), LeaderEpoch(deleted_in)));
+        small.committed_log().has_left.push((NodeId(1), LeaderEpoch(deleted_in)));
         assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
         assert_eq!(small.change(2, |change| change.kept = 0), expected, "in epoch {deleted_in}");
     }
@@ -388,10 +388,10 @@ fn log_matching_and_prefix_per_epoch() {
 #[test]
 fn weak_isr() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
-    small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), ["weak-isr"]);
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
-    small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), [""; 0]);
     // A replica that a reassignment removes is not compared with the leader. This holds even if the leader does not
     // know of the removal yet. A replica that stays assigned is compared.
@@ -401,7 +401,7 @@ fn weak_isr() {
         (vec![], vec![1, 2, 3], vec!["weak-isr"]),
     ] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
-        let state = small.ghost().state.as_mut().expect("a state");
+        let state = small.committed_log().state.as_mut().expect("a state");
         state.isr = vec![BrokerId(1), BrokerId(2)];
         state.leaving = leaving.into_iter().map(BrokerId).collect();
         state.assigned = assigned.into_iter().map(BrokerId).collect();
@@ -412,9 +412,9 @@ fn weak_isr() {
     // replica only with leaders that were elected after the deletion.
     for (epoch, expected) in [(0, vec![]), (-1, vec!["weak-isr"])] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
-        small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
-        let node = small.ghost().replicas[2].node;
-        small.ghost().has_left.push((node, LeaderEpoch(epoch)));
+        small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
+        let node = small.committed_log().replicas[2].node;
+        small.committed_log().has_left.push((node, LeaderEpoch(epoch)));
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected, "{epoch}");
     }
@@ -440,13 +440,13 @@ fn the_high_watermark_within_one_leader_epoch() {
         |change: &mut Change| (change.high_watermark_before, change.role_changed) = (Some(Offset(2)), true);
     assert_eq!(small.change(1, back), [""; 0], "a new leader may start with a lower high watermark");
 
-    small.ghost().min_insync_replicas = 2;
-    small.ghost().replicas[0].isr = vec![BrokerId(1)];
+    small.committed_log().min_insync_replicas = 2;
+    small.committed_log().replicas[0].isr = vec![BrokerId(1)];
     assert_eq!(
         small.change(1, |change| change.high_watermark_before = Some(Offset(0))),
         ["min-isr-high-watermark"]
     );
-    small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(0))), [""; 0]);
 }
 
@@ -454,11 +454,11 @@ fn the_high_watermark_within_one_leader_epoch() {
 fn one_leader_per_epoch() {
     let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 1);
     assert_eq!(small.change(1, |change| change.kept = 1), [""; 0]);
-    small.ghost().replicas[1].role = Role::Leader;
-    small.ghost().replicas[1].batches = log("a0 c0").into_iter().collect();
+    small.committed_log().replicas[1].role = Role::Leader;
+    small.committed_log().replicas[1].batches = log("a0 c0").into_iter().collect();
     small.force = PROPERTIES.iter().map(|info| info.name == "one-leader-per-epoch").collect();
     assert_eq!(small.change(2, |change| change.kept = 1), ["one-leader-per-epoch"]);
-    small.ghost().replicas[1].leader_epoch = LeaderEpoch(1);
+    small.committed_log().replicas[1].leader_epoch = LeaderEpoch(1);
     assert_eq!(small.change(2, |change| change.kept = 1), [""; 0]);
 }
 
@@ -478,8 +478,8 @@ fn acked_durable() {
         let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0");
         small.send(1, "b");
         let (batch, why) = (log("a0 b0")[1], "rule truncation on-fetch".into());
-        small.ghost().drops.push(Drop { batch, node: NodeId(1), at: Time(3), why, by_loss: false });
-        small.ghost().unclean = unclean;
+        small.committed_log().drops.push(Drop { batch, node: NodeId(1), at: Time(3), why, by_loss: false });
+        small.committed_log().unclean = unclean;
         assert_eq!(small.deliver(4, &acked(1, 1)), expected, "{unclean:?}");
     }
 
@@ -497,11 +497,11 @@ fn acked_durable() {
     small.send(1, "b");
     small.deliver(4, &acked(1, 1));
     small.force = PROPERTIES.iter().map(|info| info.name == "acked-durable").collect();
-    small.ghost().replicas[0].batches.truncate(1);
-    small.ghost().drops.push(drop);
+    small.committed_log().replicas[0].batches.truncate(1);
+    small.committed_log().drops.push(drop);
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
-    small.ghost().replicas[1].batches.truncate(1);
-    small.ghost().replicas[2].batches.truncate(1);
+    small.committed_log().replicas[1].batches.truncate(1);
+    small.committed_log().replicas[2].batches.truncate(1);
     assert_eq!(small.change(1, |change| change.cut = true), ["acked-durable"]);
 }
 
@@ -521,8 +521,14 @@ fn properties_of_reads() {
         assert_eq!(small.deliver(4, &acked(1, 1)), [""; 0]);
         if cut {
             let (batch, why) = (log("a0 b0")[1], "rule truncation on-fetch".into());
-            small.ghost().appenders.push((LeaderEpoch(0), NodeId(1)));
-            small.ghost().drops.push(Drop { batch, node: NodeId(1), at: Time(3), why, by_loss: false });
+            small.committed_log().appenders.push((LeaderEpoch(0), NodeId(1)));
+            small.committed_log().drops.push(Drop {
+                batch,
+                node: NodeId(1),
+                at: Time(3),
+                why,
+                by_loss: false,
+            });
         }
         let found = small.deliver(4, &acked(2, 1));
         assert_eq!(found.contains(&"offset-unique"), !cut, "{found:?}");
@@ -585,18 +591,18 @@ fn at_the_end_the_isr_is_full_and_the_high_watermark_has_arrived() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2);
     assert_eq!(small.end(), [""; 0]);
     // At the end of a run, every running replica must be back in the ISR. A stopped replica may stay outside the ISR.
-    small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
+    small.committed_log().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.end(), ["isr-refills"]);
-    small.ghost().replicas[2].alive = false;
+    small.committed_log().replicas[2].alive = false;
     assert_eq!(small.end(), [""; 0]);
     // Set the leader's high watermark below the log end offset of every ISR member. The checker must report that the
     // high watermark has not advanced. It must report nothing if an ISR member has a shorter log or is down.
-    small.ghost().replicas[0].high_watermark = Offset(1);
+    small.committed_log().replicas[0].high_watermark = Offset(1);
     assert_eq!(small.end(), ["high-watermark-arrives"]);
-    small.ghost().replicas[1].end = Offset(1);
+    small.committed_log().replicas[1].end = Offset(1);
     assert_eq!(small.end(), [""; 0]);
-    small.ghost().replicas[1].end = Offset(2);
-    small.ghost().replicas[1].alive = false;
+    small.committed_log().replicas[1].end = Offset(2);
+    small.committed_log().replicas[1].alive = false;
     assert_eq!(small.end(), [""; 0]);
 }
 

@@ -127,10 +127,14 @@ impl Readers {
 
 /// Returns the first offset of a partition that consumers can still read after retention and DeleteRecords.
 fn log_start(partition: TopicPartition, history: &History) -> Offset {
-    let Some(ghost) = history.get(partition).filter(|ghost| ghost.deletion != Deletion::Begun) else {
+    let Some(committed_log) =
+        history.get(partition).filter(|committed_log| committed_log.deletion != Deletion::Begun)
+    else {
         return Offset::ZERO;
     };
-    ghost.current_leader().map_or(ghost.deleted, |index| ghost.replicas[index].start.min(ghost.deleted))
+    committed_log
+        .current_leader()
+        .map_or(committed_log.deleted, |index| committed_log.replicas[index].start.min(committed_log.deleted))
 }
 
 impl Checks {
@@ -213,7 +217,8 @@ impl Checks {
             if !is_committed {
                 continue;
             }
-            let requested = self.history.get(send.partition).map_or(Offset::ZERO, |ghost| ghost.ordered);
+            let requested =
+                self.history.get(send.partition).map_or(Offset::ZERO, |committed_log| committed_log.ordered);
             let end = first + send.count as i64;
             let within = |from: Offset, to: Offset| (to.min(end) - from.max(first)).max(0) as u64;
             for (jumps, unread) in readers {

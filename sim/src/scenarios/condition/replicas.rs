@@ -157,8 +157,9 @@ impl Claim<ReplicaIs> for claim::Replica {
                 // To save time, read the records only if the log's offset range matches the expected number of records.
                 // Always read a damaged or compacted log, because it may have fewer records than its offsets suggest.
                 let length = view.log.end_offset() - view.log.start_offset();
-                let ghost = look.0.checks.history.get(of);
-                let damaged = ghost.is_some_and(|ghost| ghost.damaged.contains(&node));
+                let committed_log = look.0.checks.history.get(of);
+                let damaged =
+                    committed_log.is_some_and(|committed_log| committed_log.damaged.contains(&node));
                 let has_gaps = view.log.config().cleanup.compact || view.log.replacements() > 0;
                 (damaged || has_gaps || length == wanted.len() as i64)
                     && same_log(wanted, &look.log(node, of))

@@ -397,8 +397,12 @@ fn the_checkers_forget_batches_that_retention_has_deleted() {
     let steps = r#"{ "run_for": "30s" }, { "workload": { "to": "orders-0", "every": "10ms", "for": "40s" } }, { "run_for": "41s" }"#;
     let result = result(&cluster, steps);
     assert_eq!(report::in_full(&result), "no promise was broken");
-    let ghost =
+    let committed_log =
         result.world.checks.history.get(kafka::ids::TopicPartition::new("orders", 0)).expect("a partition");
-    assert_eq!(ghost.committed_end().0, 4000);
-    assert!(ghost.committed.len().max(ghost.links.len()) < 1500, "{}", ghost.committed.len());
+    assert_eq!(committed_log.committed_end().0, 4000);
+    assert!(
+        committed_log.committed.len().max(committed_log.links.len()) < 1500,
+        "{}",
+        committed_log.committed.len()
+    );
 }

@@ -99,7 +99,7 @@ fn is_memory_check_due(world: &World) -> bool {
 /// Returns the estimated memory use of the simulation, in bytes.
 fn held(world: &World) -> u64 {
     let disks: u64 = nodes(world).map(|node| world.disk(node).held()).sum();
-    let entries: usize = world.checks.history.ghosts().map(entries).sum();
+    let entries: usize = world.checks.history.committed_logs().map(entries).sum();
     let waiting = world.nodes.slots.iter().map(|slot| match &*slot.process {
         Process::Producer(producer) => producer.held(),
         _ => 0,
@@ -113,10 +113,13 @@ fn held(world: &World) -> u64 {
 
 /// Returns how many in-memory entries the brokers' log indexes and the correctness checks keep for the record batches
 /// of one partition. The count is used to estimate the simulator's memory use.
-fn entries(ghost: &CommittedLog) -> usize {
-    let logs: usize = ghost.replicas.iter().map(|seen| 2 * seen.batches.len()).sum();
-    let once = ghost.committed.len() + ghost.links.len() + ghost.reads.len() + ghost.sent.len();
-    logs + once + ghost.drops.len() + ghost.lost.len()
+fn entries(committed_log: &CommittedLog) -> usize {
+    let logs: usize = committed_log.replicas.iter().map(|seen| 2 * seen.batches.len()).sum();
+    let once = committed_log.committed.len()
+        + committed_log.links.len()
+        + committed_log.reads.len()
+        + committed_log.sent.len();
+    logs + once + committed_log.drops.len() + committed_log.lost.len()
 }
 
 #[cfg(test)]

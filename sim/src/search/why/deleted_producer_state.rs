@@ -50,12 +50,14 @@ pub(super) fn without_deletion(case: &Case) -> Option<Case> {
 /// sentence that describes the evidence. `world` is the simulation state at the time of the violation.
 pub(super) fn evidence(world: &World, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
-    let ghost =
+    let committed_log =
         world.checks.history.get(partition).filter(|_| violation.property == "exactly-once-append")?;
-    let (again, leader) =
-        (ghost.committed_at(violation.offset)?.batch, &ghost.replicas[ghost.current_leader()?]);
+    let (again, leader) = (
+        committed_log.committed_at(violation.offset)?.batch,
+        &committed_log.replicas[committed_log.current_leader()?],
+    );
     let mut deleted =
-        ghost.committed.iter().map(|old| old.batch).take_while(|old| old.last_offset < leader.start);
+        committed_log.committed.iter().map(|old| old.batch).take_while(|old| old.last_offset < leader.start);
     let first = deleted.find(|old| has_size_and_time_of(old, &again))?;
     Some(format!(
         "The batch at offset {offset} of {partition} was deleted before its retry arrived: the log of the leader, \

@@ -164,24 +164,26 @@ impl Run<'_> {
 
 fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Time) -> Option<String> {
     let missing = violation.filter(|violation| OF_A_MISSING_RECORD.contains(&violation.property));
-    let is_evidence = |ghost: &CommittedLog, drop: &Drop| {
+    let is_evidence = |committed_log: &CommittedLog, drop: &Drop| {
         let batch = drop.batch;
-        let is_lost = ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
+        let is_lost = committed_log.lost.iter().any(|(lost, _)| lost.batch == batch);
         let was_committed =
-            is_lost || ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch);
+            is_lost || committed_log.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch);
         // Check that the batch lost in the power failure can explain the violation. If a record is missing, the batch
         // must be in the same partition and start at or before that record. An earlier batch counts, because the
         // records after a lost batch are also lost or replaced.
         let is_related = missing.is_none_or(|missing| {
-            missing.partition == ghost.partition && batch.base_offset <= missing.offset
+            missing.partition == committed_log.partition && batch.base_offset <= missing.offset
         });
         // An allowed loss is due to a flaw only if a leader lacked the batch while another replica still had it.
         let had_other_copy = || {
             let is_later_removal =
                 |other: &Drop| other.batch == batch && !other.by_loss && other.at >= drop.at;
-            let mut intact =
-                ghost.replicas.iter().filter(|seen| seen.alive || !ghost.lossy.contains(&seen.node));
-            ghost.drops.iter().any(is_later_removal)
+            let mut intact = committed_log
+                .replicas
+                .iter()
+                .filter(|seen| seen.alive || !committed_log.lossy.contains(&seen.node));
+            committed_log.drops.iter().any(is_later_removal)
                 || intact.any(|seen| seen.batches.iter().any(|own| *own == batch))
         };
         drop.by_loss
@@ -190,14 +192,14 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
             && is_related
             && (violation.is_some() || is_lost && had_other_copy())
     };
-    world.checks.history.ghosts().find_map(|ghost| {
-        let drop = ghost.drops.iter().find(|drop| is_evidence(ghost, drop))?;
+    world.checks.history.committed_logs().find_map(|committed_log| {
+        let drop = committed_log.drops.iter().find(|drop| is_evidence(committed_log, drop))?;
         Some(format!(
             "{broker} restarted at {millis} ms without the committed record at offset {offset} of {partition}.",
             broker = world.nodes.name(drop.node),
             millis = drop.at.millis(),
             offset = drop.batch.base_offset,
-            partition = ghost.partition
+            partition = committed_log.partition
         ))
     })
 }
@@ -229,10 +231,10 @@ fn truncation_undone(run: &Run<'_>, partition: TopicPartition) -> Option<String>
     // had removed and not fetched again.
     let mut removed: BTreeMap<NodeId, (u32, Vec<BatchInfo>)> = BTreeMap::new();
     run.first(|world| {
-        let ghost = world.checks.history.get(partition)?;
-        ghost.replicas.iter().find_map(|seen| {
+        let committed_log = world.checks.history.get(partition)?;
+        committed_log.replicas.iter().find_map(|seen| {
             let is_in_log = |batch: &BatchInfo| seen.batches.iter().any(|own| own == batch);
-            let drops = ghost.drops.iter().filter(|drop| drop.node == seen.node && !drop.by_loss);
+            let drops = committed_log.drops.iter().filter(|drop| drop.node == seen.node && !drop.by_loss);
             let absent = drops.map(|drop| drop.batch).filter(|batch| !is_in_log(batch)).collect();
             let (life, before) = removed.insert(seen.node, (seen.life, absent))?;
             let batch = before.into_iter().find(|batch| life != seen.life && is_in_log(batch))?;
@@ -272,14 +274,14 @@ fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<String> {
 }
 
 fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> {
-    world.checks.history.ghosts().find_map(|ghost| {
-        let is_of_coordinator = ghost.partition.topic.name() == TRANSACTION_STATE_TOPIC;
-        let (lost, _) = ghost.lost.iter().find(|(lost, declared)| {
-            let is_marker = ghost.partition == violation.partition && lost.batch.is_control;
+    world.checks.history.committed_logs().find_map(|committed_log| {
+        let is_of_coordinator = committed_log.partition.topic.name() == TRANSACTION_STATE_TOPIC;
+        let (lost, _) = committed_log.lost.iter().find(|(lost, declared)| {
+            let is_marker = committed_log.partition == violation.partition && lost.batch.is_control;
             *declared == Some(Declared::UncleanElection) && (is_marker || is_of_coordinator)
         })?;
         let record_or_marker = if is_of_coordinator { "record" } else { "marker" };
-        let (offset, partition) = (lost.batch.base_offset, ghost.partition);
+        let (offset, partition) = (lost.batch.base_offset, committed_log.partition);
         Some(format!("An unclean election removed the {record_or_marker} at offset {offset} of {partition}."))
     })
 }

@@ -123,13 +123,13 @@ impl Failure {
     pub fn last_copy(&self, result: &RunResult) -> Option<Arc<str>> {
         let history = &result.world.checks.history;
         let (partition, batch) = self.about(result)?;
-        let ghost = history.get(partition)?;
-        if ghost.down_with_data_loss(&batch).is_some()
+        let committed_log = history.get(partition)?;
+        if committed_log.down_with_data_loss(&batch).is_some()
             && result.audit.lost().any(|(record, _)| record.batch == Some(batch) && record.copies.is_empty())
         {
             return Some("a power loss or disk damage".into());
         }
-        ghost.last_drop(&batch).map(|drop| Arc::clone(&drop.why))
+        committed_log.last_drop(&batch).map(|drop| Arc::clone(&drop.why))
     }
 
     /// Returns the batch that this failure is about, if it is about a batch that was removed or lost.
@@ -144,11 +144,12 @@ impl Failure {
             Failure::Violates(_) if self.is_of_liveness() => None,
             Failure::Violates(property) => {
                 let violation = result.violations.iter().find(|violation| violation.property == *property)?;
-                let ghost = result.world.checks.history.get(violation.partition)?;
+                let committed_log = result.world.checks.history.get(violation.partition)?;
                 let covers = |batch: &BatchInfo| {
                     batch.base_offset <= violation.offset && violation.offset <= batch.last_offset
                 };
-                let dropped = ghost.drops.iter().find(|drop| covers(&drop.batch) && drop.at <= violation.at);
+                let dropped =
+                    committed_log.drops.iter().find(|drop| covers(&drop.batch) && drop.at <= violation.at);
                 let dropped = dropped.map(|drop| (violation.partition, drop.batch));
                 dropped.or_else(|| of_audit().filter(|(_, batch)| covers(batch)))
             }

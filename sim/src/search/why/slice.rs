@@ -200,8 +200,8 @@ fn events(
     let drops: Vec<(Time, String)> = about
         .iter()
         .flat_map(|(partition, batch)| {
-            let ghost = result.world.checks.history.get(*partition);
-            let drops = ghost.into_iter().flat_map(|ghost| ghost.drops.iter());
+            let committed_log = result.world.checks.history.get(*partition);
+            let drops = committed_log.into_iter().flat_map(|committed_log| committed_log.drops.iter());
             let own = drops.filter(|drop| drop.batch == *batch && drop.at <= seen_at);
             own.map(|drop| (drop.at, result.world.nodes.name(drop.node).to_owned())).collect::<Vec<_>>()
         })

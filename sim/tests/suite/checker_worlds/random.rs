@@ -380,7 +380,7 @@ fn has_healed(world: &World) -> bool {
     let history = &world.checks.history;
     partitions()
         .into_iter()
-        .all(|partition| history.get(partition).is_none_or(|ghost| ghost.lossy.is_empty()))
+        .all(|partition| history.get(partition).is_none_or(|committed_log| committed_log.lossy.is_empty()))
 }
 
 /// Whether every broker is running and, according to ZooKeeper, every partition has all its replicas in the ISR.

@@ -85,7 +85,7 @@ impl fmt::Display for Removed {
 
 /// One partition at the end of the run.
 pub(super) struct Ending<'a> {
-    pub ghost: &'a CommittedLog,
+    pub committed_log: &'a CommittedLog,
     pub life: &'a LogLife,
     pub ledger: &'a Ledger,
     pub nodes: &'a Nodes,
@@ -124,21 +124,21 @@ impl Ending<'_> {
                 (RemovalCause::AbortedBy(marker), Some(End::Committed)) => Fate::Torn(marker),
                 (RemovalCause::AbortedBy(_), _) | (_, Some(End::Aborted)) => Fate::Aborted,
                 (RemovalCause::LatestValue, _) => Fate::Lost { declared: None, how: removed.to_string() },
-                _ => Fate::Deleted(self.leader().map_or(self.ghost.deleted, |leader| leader.start)),
+                _ => Fate::Deleted(self.leader().map_or(self.committed_log.deleted, |leader| leader.start)),
             };
         }
         Some(removed)
     }
 
     fn leader(&self) -> Option<&Seen> {
-        self.ghost.current_leader().map(|index| &self.ghost.replicas[index])
+        self.committed_log.current_leader().map(|index| &self.committed_log.replicas[index])
     }
 
     /// Returns the replicas whose logs determine whether a record still exists: the leader, or all replicas if there is
     /// no leader.
     fn deciding(&self) -> impl Iterator<Item = &Seen> {
         let leader = self.leader().map(|leader| leader.node);
-        self.ghost.replicas.iter().filter(move |seen| leader.is_none_or(|leader| leader == seen.node))
+        self.committed_log.replicas.iter().filter(move |seen| leader.is_none_or(|leader| leader == seen.node))
     }
 
     /// Returns when and where retention first deleted a batch. Returns `None` if the batch can still be read, or if
@@ -214,7 +214,7 @@ impl Ending<'_> {
             return None;
         }
         let has_any = |seen: &Seen| offsets.clone().any(|offset| stores(seen, Offset(offset)));
-        copies.retain(|node| self.ghost.replica(*node).is_some_and(has_any));
+        copies.retain(|node| self.committed_log.replica(*node).is_some_and(has_any));
         let is_in_log = self.deciding().any(|seen| find(&seen.batches, last.base_offset) == Some(&last));
         let was_obsolete =
             |(offset, removal): &(Offset, Removal)| self.was_obsolete(batch_of(*offset), *offset, removal);
@@ -233,7 +233,7 @@ impl Ending<'_> {
         for (offset, removal) in
             removals.iter_mut().filter(|(_, removal)| removal.cause == RemovalCause::LatestValue)
         {
-            let committed = self.ghost.committed.iter().map(|old| old.batch);
+            let committed = self.committed_log.committed.iter().map(|old| old.batch);
             let successor = self.life.successor((*offset, batch_of(*offset)), committed);
             removal.cause = successor.map_or(removal.cause, RemovalCause::ReplacedBy);
         }

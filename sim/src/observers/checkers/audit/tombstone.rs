@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// Returns the label `tombstone(key)` for a `send()` call whose first record is a tombstone. Returns `None` if the key
 /// is not short text, if the tombstone's offset is unknown, or if retention has deleted the tombstone.
 pub(super) fn name(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     life: Option<&LogLife>,
     send: &Send,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
@@ -25,7 +25,8 @@ pub(super) fn name(
     let key = match life.and_then(|life| life.contents.get(&batch)) {
         Some(content) => content.records.iter().find(|entry| entry.offset == offset)?.key.clone(),
         None => {
-            let mut stored = ghost.replicas.iter().flat_map(|seen| on_disk(seen.node, ghost.partition));
+            let mut stored =
+                committed_log.replicas.iter().flat_map(|seen| on_disk(seen.node, committed_log.partition));
             let stored = stored.find(|stored| BatchInfo::of(&stored.header) == batch)?;
             let record = stored.records().map_while(Result::ok).find(|record| record.offset == offset);
             record?.key

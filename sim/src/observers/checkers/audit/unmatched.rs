@@ -31,8 +31,13 @@ pub(super) struct Unmatched {
 impl Unmatched {
     /// Counts the appended records of a partition that cannot be matched with a `send()` call. Batches sent with
     /// `acks=0` are matched by CRC, so there are unmatched records only if a leader rewrites batches.
-    pub fn of(ghost: &CommittedLog, life: Option<&LogLife>, ledger: &Ledger, nodes: &Nodes) -> Unmatched {
-        let partition = ghost.partition;
+    pub fn of(
+        committed_log: &CommittedLog,
+        life: Option<&LogLife>,
+        ledger: &Ledger,
+        nodes: &Nodes,
+    ) -> Unmatched {
+        let partition = committed_log.partition;
         let mut replicas = nodes.brokers().filter_map(|(_, broker)| broker.replica(partition));
         // Batches can be matched by CRC only if the leader does not rewrite them. If a topic has its own
         // `compression.type`, the leader rewrites every batch that uses a different codec.
@@ -44,8 +49,8 @@ impl Unmatched {
             let readable = unmatched.filter(|batch| life.is_none() || batch.last_offset >= seen.start);
             readable.map(|batch| (batch.last_offset - batch.base_offset + 1) as u64).sum()
         };
-        let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-        let start = leader.map_or(ghost.deleted, |leader| leader.start);
+        let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+        let start = leader.map_or(committed_log.deleted, |leader| leader.start);
         let expired = life.into_iter().flat_map(|life| {
             let below_start = life.expired.iter().take_while(|old| old.base_offset < start);
             let unmatched =
@@ -67,7 +72,8 @@ impl Unmatched {
             removed.sum::<usize>() as u64
         };
         let is_cleaned = life.is_some_and(|life| !life.cleaned.is_empty());
-        let in_log = leader.map_or_else(|| ghost.replicas.iter().map(of_log).max().unwrap_or(0), of_log);
+        let in_log =
+            leader.map_or_else(|| committed_log.replicas.iter().map(of_log).max().unwrap_or(0), of_log);
         let stored = leader.map_or(0, |leader| in_log - removed_from(leader));
         Unmatched { expired: expired.collect(), in_log, stored, is_cleaned }
     }

@@ -154,7 +154,7 @@ impl Checks {
             consumers.iter().any(|(_, it)| it.config().auto_offset_reset == OffsetReset::Earliest);
         let since = subscribed_at.map_or(measurements.since, |at| at.max(measurements.since));
         let mut backlogs = BTreeMap::new();
-        for log in self.history.ghosts() {
+        for log in self.history.committed_logs() {
             let (partition, is_subscribed) = (log.partition, topics.contains(&log.partition.topic));
             let was_read = consumers.is_empty() && measurements.partitions.contains_key(&partition);
             if !(is_subscribed || was_read || owners.contains_key(&partition)) {

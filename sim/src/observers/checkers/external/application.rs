@@ -199,16 +199,16 @@ impl Whereabouts {
     }
 
     /// Adds the records in the log of the partition's leader, or in all logs if there is no leader.
-    fn add_log(&mut self, ghost: &CommittedLog, record_id: &RecordId, on_disk: OnDisk<'_>) {
-        let (leader, partition) = (ghost.current_leader(), ghost.partition);
-        let replicas = ghost.replicas.iter().enumerate();
+    fn add_log(&mut self, committed_log: &CommittedLog, record_id: &RecordId, on_disk: OnDisk<'_>) {
+        let (leader, partition) = (committed_log.current_leader(), committed_log.partition);
+        let replicas = committed_log.replicas.iter().enumerate();
         for (_, seen) in replicas.filter(|(index, _)| leader.is_none_or(|leader| leader == *index)) {
             let log = on_disk(seen.node, partition);
             let decided = decided(&log);
             for batch in log.iter().filter(|batch| batch.header.attributes & CONTROL == 0) {
                 let base = batch.header.base_offset;
                 let end = if leader.is_some() {
-                    seen.high_watermark.max(ghost.committed_end())
+                    seen.high_watermark.max(committed_log.committed_end())
                 } else {
                     seen.high_watermark
                 };
@@ -295,14 +295,14 @@ impl Checks {
             ..ApplicationAccount::default()
         };
         // The id of a record that was sent with `acks=0` is known only while the record is in a log.
-        let has_deleted = |ghost: &CommittedLog| {
-            !is_internal(ghost.partition.topic.name())
-                && (ghost.deleted > Offset::ZERO
-                    || ghost.is_made_anew
-                    || self.history.lives.get(ghost.partition).is_some_and(LogLife::is_compacted))
+        let has_deleted = |committed_log: &CommittedLog| {
+            !is_internal(committed_log.partition.topic.name())
+                && (committed_log.deleted > Offset::ZERO
+                    || committed_log.is_made_anew
+                    || self.history.lives.get(committed_log.partition).is_some_and(LogLife::is_compacted))
         };
         let knows_all_ids = !application.has_forgotten
-            && (self.external.counts.unacknowledged == 0 || !self.history.ghosts().any(has_deleted));
+            && (self.external.counts.unacknowledged == 0 || !self.history.committed_logs().any(has_deleted));
         let mut unknown = BTreeSet::new();
         for id in &reports.acknowledged {
             let (place, cause) = match records.loss(id) {
@@ -331,8 +331,12 @@ impl Checks {
 
     fn whereabouts(&self, record_id: &RecordId, audit: &Audit, on_disk: OnDisk<'_>) -> Whereabouts {
         let (application, mut records) = (&self.external.application, Whereabouts::default());
-        for ghost in self.history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name())) {
-            records.add_log(ghost, record_id, on_disk);
+        for committed_log in self
+            .history
+            .committed_logs()
+            .filter(|committed_log| !is_internal(committed_log.partition.topic.name()))
+        {
+            records.add_log(committed_log, record_id, on_disk);
         }
         for (place, ids) in application.deleted.iter() {
             match *place {
@@ -405,7 +409,7 @@ impl Checks {
             committed.get(partition).and_then(BTreeSet::last).is_some_and(|(highest, _)| highest > offset)
         };
         let is_deleted = |(partition, offset): &Place| {
-            self.history.get(*partition).is_some_and(|ghost| *offset < ghost.deleted)
+            self.history.get(*partition).is_some_and(|committed_log| *offset < committed_log.deleted)
         };
         let [mut lost, mut undecided, mut expired, mut pending] = [(); 4].map(|()| BTreeSet::new());
         for (id, places) in

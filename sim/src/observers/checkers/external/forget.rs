@@ -28,10 +28,12 @@ impl Checks {
         let Checks { history, ledger, external, .. } = self;
         // Every running replica has deleted the records below these offsets.
         let starts: BTreeMap<TopicPartition, Offset> = history
-            .ghosts()
-            .filter_map(|ghost| {
-                let start = ghost.replicas.iter().filter(|seen| seen.alive).map(|seen| seen.start).min()?;
-                Some((ghost.partition, start.min(ghost.deleted))).filter(|(_, start)| *start > Offset::ZERO)
+            .committed_logs()
+            .filter_map(|committed_log| {
+                let start =
+                    committed_log.replicas.iter().filter(|seen| seen.alive).map(|seen| seen.start).min()?;
+                Some((committed_log.partition, start.min(committed_log.deleted)))
+                    .filter(|(_, start)| *start > Offset::ZERO)
             })
             .collect();
         let start = |partition| starts.get(&partition).copied().unwrap_or(Offset::ZERO);
@@ -60,7 +62,7 @@ impl Checks {
         let lost: BTreeSet<u32> =
             ledger.external_sends().iter().filter_map(below).map(|batch| batch.crc).collect();
         for (&partition, &start) in &starts {
-            let reads = &mut history.ghost_mut(partition).reads;
+            let reads = &mut history.committed_log_mut(partition).reads;
             reads.drop_front(reads.partition_point(|read| read.last_offset < start));
             if history.lives.get(partition).is_some() {
                 history.lives.get_mut(partition).forget_expired_below(start, &lost);
@@ -76,7 +78,9 @@ fn is_deleted(send: &Send, start: Offset, history: &History) -> bool {
         _ if send.is_deleted => true,
         (Some(batch), _) if batch.last_offset < start => {
             history.lives.get(send.partition).is_some_and(|life| life.expiry_of(&batch).is_some())
-                || history.get(send.partition).is_some_and(|ghost| batch.last_offset < ghost.ordered)
+                || history
+                    .get(send.partition)
+                    .is_some_and(|committed_log| batch.last_offset < committed_log.ordered)
         }
         // Retention deleted the batch before its acknowledgement reached the client.
         (None, Outcome::Acked(_, Some(offset))) => *offset < start,

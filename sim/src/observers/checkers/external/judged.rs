@@ -117,8 +117,9 @@ impl Checks {
     /// For a property of the cluster, returns whether its checker has examined anything, and the reason to give if not.
     fn cluster_evidence(&self, property: &str, nodes: &Nodes) -> (bool, &'static str) {
         let history = &self.history;
-        let any_replica =
-            |is_it: fn(&Seen) -> bool| history.ghosts().flat_map(|ghost| &ghost.replicas).any(is_it);
+        let any_replica = |is_it: fn(&Seen) -> bool| {
+            history.committed_logs().flat_map(|committed_log| &committed_log.replicas).any(is_it)
+        };
         let any_log = |is_it: fn(&LogLife) -> bool| {
             history.partitions().filter_map(|of| history.lives.get(of)).any(is_it)
         };
@@ -145,7 +146,10 @@ impl Checks {
             "coordinator-loads" => {
                 (self.groups.has_moved_offsets, "no group with committed offsets has changed its coordinator")
             }
-            _ => (history.ghosts().any(|ghost| !ghost.committed.is_empty()), "no record was committed"),
+            _ => (
+                history.committed_logs().any(|committed_log| !committed_log.committed.is_empty()),
+                "no record was committed",
+            ),
         }
     }
 }

@@ -127,7 +127,10 @@ impl Checks {
         let nodes = answer.exchange.nodes;
         self.history.deleted.get(partition).is_none()
             || !(self.external.was_deleted_during(answer, partition)
-                || self.history.get(partition).is_none_or(|ghost| ghost.replica_of(answer.broker).is_none())
+                || self
+                    .history
+                    .get(partition)
+                    .is_none_or(|committed_log| committed_log.replica_of(answer.broker).is_none())
                 || is_of_deleted_topic(delivery, partition, &self.history, &self.ledger, nodes, nodes.now))
     }
 
@@ -145,7 +148,7 @@ impl Checks {
             partition,
             isolation == IsolationLevel::ReadCommitted,
         ));
-        let asked = self.history.get(partition).and_then(|ghost| ghost.replica_of(broker));
+        let asked = self.history.get(partition).and_then(|committed_log| committed_log.replica_of(broker));
         let earlier =
             earlier.filter(|earlier| asked.is_some_and(|seen| seen.leader_epoch >= earlier.leader_epoch));
         EndOffsetQuery { partition, earlier: earlier.map(|earlier| (earlier.offset, earlier.broker)) }
@@ -164,7 +167,9 @@ impl Checks {
         for &EndOffsetQuery { partition, earlier } in queries {
             let Some(Ok(listed)) = listed.get(&partition).copied().flatten() else { continue };
             let Some(offset) = Some(listed.offset).filter(|offset| *offset >= Offset::ZERO) else { continue };
-            let Some(state) = self.history.get(partition).and_then(|ghost| ghost.state.as_ref()) else {
+            let Some(state) =
+                self.history.get(partition).and_then(|committed_log| committed_log.state.as_ref())
+            else {
                 continue;
             };
             if !self.is_of_current_topic(
@@ -200,10 +205,11 @@ impl Checks {
         let mut all = Vec::new();
         for (&partition, fetched) in &self.external.reads.fetched {
             let is_compacted = self.history.lives.get(partition).is_some_and(LogLife::is_compacted);
-            let Some(ghost) = self.history.get(partition).filter(|_| !is_compacted) else { continue };
+            let Some(committed_log) = self.history.get(partition).filter(|_| !is_compacted) else { continue };
             for group in &self.external.groups {
                 let Some(committed) = self.committed_offset(group, partition) else { continue };
-                let gaps = fetched.gaps(ghost.deleted.0, committed.min(ghost.committed_end()).0);
+                let gaps =
+                    fetched.gaps(committed_log.deleted.0, committed.min(committed_log.committed_end()).0);
                 all.extend(gaps.into_iter().map(|offsets| Skipped {
                     group: Arc::clone(group),
                     partition,

@@ -121,7 +121,8 @@ impl Checks {
                 transaction: None,
                 successor: None,
             };
-            let replicas = self.history.get(*partition).into_iter().flat_map(|ghost| &ghost.replicas);
+            let replicas =
+                self.history.get(*partition).into_iter().flat_map(|committed_log| &committed_log.replicas);
             let log_end = replicas.map(|seen| seen.end).max().unwrap_or(Offset::ZERO);
             // Before message format v2, each record is an entry, and two entries of one request can be equal.
             let mut is_new = false;
@@ -198,8 +199,10 @@ impl Checks {
         let mut done = 0;
         while done < records {
             let offset = first + done as i64;
-            let ghost = self.history.get(partition);
-            let batch = ghost.and_then(|ghost| acknowledged_batch(ghost, broker, offset, produce.at, is_own));
+            let committed_log = self.history.get(partition);
+            let batch = committed_log.and_then(|committed_log| {
+                acknowledged_batch(committed_log, broker, offset, produce.at, is_own)
+            });
             let in_batch = batch.map_or(u64::MAX, |batch| (batch.last_offset.0 - offset.0) as u64 + 1);
             let count = in_batch.min(records - done);
             let ids = all_ids
@@ -207,8 +210,8 @@ impl Checks {
                 .map(|ids| ids.iter().skip(done as usize).take(count as usize).cloned().collect());
             done += count;
             // A broker serves a deleted topic until it learns of the deletion.
-            let is_in_new_topic =
-                batch.is_some() && ghost.is_some_and(|ghost| ghost.replica_of(broker).is_some());
+            let is_in_new_topic = batch.is_some()
+                && committed_log.is_some_and(|committed_log| committed_log.replica_of(broker).is_some());
             if self.external.was_deleted_during(answer, partition)
                 || (self.history.deleted.get(partition).is_some() && !is_in_new_topic)
             {
@@ -248,9 +251,9 @@ impl Checks {
             if is_known {
                 offset_unique::on_delivery(node, &delivery, history, context);
             }
-            if let (Some(pair), Some(ghost)) = (pair, history.get(partition)) {
+            if let (Some(pair), Some(committed_log)) = (pair, history.get(partition)) {
                 self.external.counts.ordered += 1;
-                producer_order::on_external_batches(node, pair, ghost, context);
+                producer_order::on_external_batches(node, pair, committed_log, context);
             }
         }
     }
@@ -261,24 +264,24 @@ impl Checks {
 /// The broker may have truncated the batch while its response was in flight. `is_own` recognizes the batch by its
 /// bytes, which works unless the broker has rewritten the batch, for example to compress it.
 fn acknowledged_batch(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     broker: BrokerId,
     offset: Offset,
     since: Time,
     is_own: impl Fn(&BatchInfo) -> bool,
 ) -> Option<BatchInfo> {
-    let seen = ghost.replica_of(broker);
+    let seen = committed_log.replica_of(broker);
     let stored = seen.and_then(|seen| holding(&seen.batches, offset)).copied();
     if stored.as_ref().is_some_and(&is_own) {
         return stored;
     }
-    let recent = ghost.drops.iter().rev().take_while(|drop| drop.at >= since);
+    let recent = committed_log.drops.iter().rev().take_while(|drop| drop.at >= since);
     let dropped = recent.filter(|drop| (drop.batch.base_offset..=drop.batch.last_offset).contains(&offset));
     let dropped: Vec<_> = dropped.collect();
-    let committed = ghost.committed_with(offset).map(|old| old.batch);
+    let committed = committed_log.committed_with(offset).map(|old| old.batch);
     let own = dropped.iter().map(|drop| drop.batch).chain(committed).find(&is_own);
     let truncated = dropped.iter().find(|drop| {
-        seen.is_some_and(|seen| seen.node == drop.node) && ghost.has_led(drop.node, drop.batch.epoch)
+        seen.is_some_and(|seen| seen.node == drop.node) && committed_log.has_led(drop.node, drop.batch.epoch)
     });
     own.or(truncated.map(|drop| drop.batch)).or(stored).or(committed)
 }

@@ -1,7 +1,8 @@
 //! Test code that verifies the incremental property checkers by recomputing every property from scratch.
 //!
-//! 1. After each change, the checkers' copy of the replica state ([`crate::observers::checkers::memory::history`]) is compared with the real
-//!    replicas. This finds changes that were not reported to the checkers, and logs that were copied incorrectly.
+//! 1. After each change, the checkers' copy of the replica state ([`crate::observers::checkers::memory::history`]) is
+//!    compared with the real replicas. This finds changes that were not reported to the checkers, and logs that were
+//!    copied incorrectly.
 //! 2. Every invariant of the replicas' current state is evaluated again from the whole logs of all running replicas. If
 //!    an invariant's checker is incremental, separate code does this. The checkers must have reported every violation
 //!    that the recomputation finds. The recomputation must find every violation that they reported in this event.
@@ -110,14 +111,14 @@ impl Full {
         self.told.check_leaders(checks, nodes);
         self.told.find_uncommitted(observed, checks, nodes);
         for partition in partitions {
-            let Some(ghost) = checks.history.get(partition) else { continue };
-            assert_matches_cluster(ghost, checks.history.lives.get(partition), nodes);
+            let Some(committed_log) = checks.history.get(partition) else { continue };
+            assert_matches_cluster(committed_log, checks.history.lives.get(partition), nodes);
             let mut broken = Broken::new();
-            self.steps(ghost, nodes, &mut broken);
-            broken_now(ghost, checks, nodes, &mut broken);
-            let excused = ghost.declared().is_some() || self.excused.contains(&partition);
+            self.steps(committed_log, nodes, &mut broken);
+            broken_now(committed_log, checks, nodes, &mut broken);
+            let excused = committed_log.declared().is_some() || self.excused.contains(&partition);
             self.agree(partition, &broken, excused, checks, fresh, nodes);
-            if ghost.declared().is_some() {
+            if committed_log.declared().is_some() {
                 self.excused.insert(partition);
                 self.ever_excused.insert(partition);
             } else {
@@ -141,7 +142,7 @@ impl Full {
         fresh: &[Finding],
         nodes: &Nodes,
     ) {
-        let ghost = checks.history.get(partition).expect("the partition is known");
+        let committed_log = checks.history.get(partition).expect("the partition is known");
         let of_losses = [candidate_completeness::INFO.name, weak_isr::INFO.name];
         for (property, offset) in broken {
             assert!(
@@ -150,13 +151,13 @@ impl Full {
                     || checks.found.contains(&(*property, partition, *offset)),
                 "{property} is violated for {partition} at offset {offset} at time {now:?}, but no checker reported it{partition_details}",
                 now = nodes.now,
-                partition_details = describe(ghost)
+                partition_details = describe(committed_log)
             );
         }
         // For these properties, the from-scratch check may confirm a reported violation at a different offset. It sees
         // only the current logs, whereas the checkers also remember batches that are no longer in any log.
         let looser = [epoch_monotone::INFO.name, log_matching::INFO.name, weak_isr::INFO.name];
-        let lost = |offset| leader_lost(ghost, offset);
+        let lost = |offset| leader_lost(committed_log, offset);
         for finding in fresh.iter().filter(|finding| finding.partition == partition) {
             let is_shown = match finding.property {
                 name if looser.contains(&name) => broken.iter().any(|(property, _)| *property == name),
@@ -170,19 +171,19 @@ impl Full {
                 name if name == leader_completeness::INFO.name => lost(finding.offset),
                 _ => true,
             };
-            let (now, ghost) = (nodes.now, describe(ghost));
+            let (now, committed_log) = (nodes.now, describe(committed_log));
             assert!(
                 is_shown,
-                "at {now:?} the from-scratch check of all logs does not confirm the reported violation {finding:?}{ghost}"
+                "at {now:?} the from-scratch check of all logs does not confirm the reported violation {finding:?}{committed_log}"
             );
         }
     }
 
     /// Compares each replica with its previous state, and adds violations such as a decreased high watermark to
     /// `broken`.
-    fn steps(&mut self, ghost: &CommittedLog, nodes: &Nodes, broken: &mut Broken) {
+    fn steps(&mut self, committed_log: &CommittedLog, nodes: &Nodes, broken: &mut Broken) {
         for (node, broker) in nodes.brokers() {
-            let Some(view) = nodes.replica(broker, ghost.partition) else { continue };
+            let Some(view) = nodes.replica(broker, committed_log.partition) else { continue };
             let batches = view.log.batches();
             let now = Before {
                 topic: view.log.topic_id(),
@@ -194,7 +195,7 @@ impl Full {
                 end: view.log.end_offset(),
                 batches: batches.len(),
             };
-            let before = self.before.insert((ghost.partition, node), now);
+            let before = self.before.insert((committed_log.partition, node), now);
             // Skip the comparison if the topic id has changed. The replica's previous state then belongs to another
             // topic with the same name. A previous state without a topic id is still compared. A log has no id until
             // its broker has read the id from the metadata log.
@@ -222,7 +223,7 @@ impl Full {
                 broken.insert((min_isr_high_watermark::INFO.name, before.high_watermark));
             }
             if let Some(first) = batches.get(before.batches) {
-                let key = (ghost.partition, now.topic, now.leader_epoch);
+                let key = (committed_log.partition, now.topic, now.leader_epoch);
                 if *self.appenders.entry(key).or_insert(node) != node {
                     broken.insert((one_leader_per_epoch::INFO.name, first.base_offset));
                 }
@@ -243,16 +244,16 @@ const STATES: [&str; 6] = [
 ];
 
 /// Describes a partition and its replicas for a panic message.
-fn describe(ghost: &CommittedLog) -> String {
+fn describe(committed_log: &CommittedLog) -> String {
     let mut text = format!(
         "\n  {committed} batches are committed and {lost} were lost; nodes that lost data: {nodes:?}; reason that allows data loss: {reason:?}; partition state: {state:?}",
-        committed = ghost.committed.len(),
-        lost = ghost.lost.len(),
-        nodes = ghost.lossy,
-        reason = ghost.declared(),
-        state = ghost.state
+        committed = committed_log.committed.len(),
+        lost = committed_log.lost.len(),
+        nodes = committed_log.lossy,
+        reason = committed_log.declared(),
+        state = committed_log.state
     );
-    for seen in &ghost.replicas {
+    for seen in &committed_log.replicas {
         let Seen { node, alive, life, role, leader_epoch, high_watermark, end, isr, complete, .. } = seen;
         text += &format!(
             "\n  replica on {node}: running={alive}, incarnation={life}, role={role:?}, leader epoch={leader_epoch}, high watermark={high_watermark}, log end offset={end}, ISR={isr:?}, committed batches in its log={complete}"
@@ -262,10 +263,10 @@ fn describe(ghost: &CommittedLog) -> String {
 }
 
 /// Panics unless the checkers' copy of a partition's state equals the actual state in the simulated cluster.
-fn assert_matches_cluster(ghost: &CommittedLog, life: Option<&LogLife>, nodes: &Nodes) {
-    let partition = ghost.partition;
+fn assert_matches_cluster(committed_log: &CommittedLog, life: Option<&LogLife>, nodes: &Nodes) {
+    let partition = committed_log.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
-    if let (Some(state), Some(seen)) = (state, &ghost.state) {
+    if let (Some(state), Some(seen)) = (state, &committed_log.state) {
         assert_eq!(
             (state.leader, state.leader_epoch, &state.isr),
             (seen.leader, seen.leader_epoch, &seen.isr),
@@ -273,7 +274,7 @@ fn assert_matches_cluster(ghost: &CommittedLog, life: Option<&LogLife>, nodes: &
         );
     }
     for (_, node) in nodes.broker_nodes() {
-        let (seen, broker) = (ghost.replica(node), nodes.broker(node));
+        let (seen, broker) = (committed_log.replica(node), nodes.broker(node));
         let name = nodes.name(node);
         if let Some(seen) = seen {
             assert_eq!(
@@ -288,7 +289,7 @@ fn assert_matches_cluster(ghost: &CommittedLog, life: Option<&LogLife>, nodes: &
             // The checkers do not know this replica. That is valid only if the replica is left over from a deleted
             // topic with the same name: KRaft removes a topic from the metadata before its replicas are deleted.
             assert!(
-                ghost.is_made_anew,
+                committed_log.is_made_anew,
                 "{partition} on {name} exists, but was never reported to the checkers"
             );
             continue;
@@ -334,93 +335,107 @@ pub(in crate::observers::checkers) fn context_without_event<'a>(
 }
 
 /// Finds the violations that are visible in the current logs of one partition, and adds them to `broken`.
-fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
+fn broken_now(committed_log: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
     let mut findings = Vec::new();
     let context = context_without_event(checks, nodes, &mut findings);
-    let alive: Vec<usize> = (0..ghost.replicas.len()).filter(|index| ghost.replicas[*index].alive).collect();
+    let alive: Vec<usize> =
+        (0..committed_log.replicas.len()).filter(|index| committed_log.replicas[*index].alive).collect();
     for &index in &alive {
-        let seen = &ghost.replicas[index];
-        let view = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        let seen = &committed_log.replicas[index];
+        let view = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, committed_log.partition));
         if view.is_some_and(|view| bounds::problem(&view).is_some()) {
             broken.insert((bounds::INFO.name, seen.high_watermark));
         }
-        if let Some((offset, _)) =
-            view.and_then(|view| epoch_monotone::problem(&view, 0, checks.history.ever_deleted(ghost)))
+        if let Some((offset, _)) = view
+            .and_then(|view| epoch_monotone::problem(&view, 0, checks.history.ever_deleted(committed_log)))
         {
             broken.insert((epoch_monotone::INFO.name, offset));
         }
-        if candidate_completeness::is_candidate(ghost, index)
-            && let Some(missing) = lacks(ghost, seen).find(|missing| ghost.excuse(missing).is_none())
+        if candidate_completeness::is_candidate(committed_log, index)
+            && let Some(missing) =
+                lacks(committed_log, seen).find(|missing| committed_log.excuse(missing).is_none())
         {
             broken.insert((candidate_completeness::INFO.name, missing.base_offset));
         }
-        if ghost.current_leader() == Some(index) {
+        if committed_log.current_leader() == Some(index) {
             // Assert that the leader has every batch that the checkers list as committed. This holds even after data
             // loss, because the checkers take a batch off that list as soon as a leader lacks it.
-            let missing = lacks(ghost, seen).next();
-            assert_eq!(missing, None, "{}: the leader lacks a batch of the committed log", ghost.partition);
-            passed_is_committed(ghost, seen);
+            let missing = lacks(committed_log, seen).next();
+            assert_eq!(
+                missing, None,
+                "{}: the leader lacks a batch of the committed log",
+                committed_log.partition
+            );
+            passed_is_committed(committed_log, seen);
         }
         for &other in alive.iter().filter(|other| **other != index) {
-            pair(ghost, index, other, broken);
+            pair(committed_log, index, other, broken);
         }
     }
-    if let Some((leader, _)) = quorum_superset::problem(ghost, &context) {
-        broken.insert((quorum_superset::INFO.name, ghost.replicas[leader].high_watermark));
+    if let Some((leader, _)) = quorum_superset::problem(committed_log, &context) {
+        broken.insert((quorum_superset::INFO.name, committed_log.replicas[leader].high_watermark));
     }
 }
 
 /// Returns the committed batches that a replica lacks.
-fn lacks<'a>(ghost: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = BatchInfo> + 'a {
+fn lacks<'a>(committed_log: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = BatchInfo> + 'a {
     let mut log = seen.batches.iter().peekable();
     let lacked = move |old: &&BatchInfo| {
         while log.next_if(|batch| batch.base_offset < old.base_offset).is_some() {}
-        old.last_offset >= ghost.deleted && log.peek() != Some(old)
+        old.last_offset >= committed_log.deleted && log.peek() != Some(old)
     };
-    ghost.committed.iter().map(|old| &old.batch).filter(lacked).copied()
+    committed_log.committed.iter().map(|old| &old.batch).filter(lacked).copied()
 }
 
 /// Panics if a leader's high watermark has passed a batch that is not in the committed log. The committed log does not
 /// track a batch that reuses a deleted offset after an unclean election (see `docs/known-flaws.md`).
-fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
-    let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
+fn passed_is_committed(committed_log: &CommittedLog, leader: &Seen) {
+    let mut committed = committed_log.committed.iter().map(|old| old.batch).peekable();
     let passed = leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark);
-    for batch in passed.filter(|batch| batch.last_offset >= ghost.deleted) {
+    for batch in passed.filter(|batch| batch.last_offset >= committed_log.deleted) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
         assert_eq!(
             committed.peek(),
             Some(batch),
             "{}: a batch below the high watermark is not in the committed log",
-            ghost.partition
+            committed_log.partition
         );
     }
 }
 
 /// Returns whether the current leader lacks a committed batch at this offset, and no setting allows that loss.
-fn leader_lost(ghost: &CommittedLog, offset: Offset) -> bool {
-    let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-    let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
+fn leader_lost(committed_log: &CommittedLog, offset: Offset) -> bool {
+    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+    let lost = committed_log.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
     let (Some(leader), Some((lost, None))) = (leader, lost) else { return false };
     !leader.batches.iter().any(|batch| *batch == lost.batch)
 }
 
-fn pair(ghost: &CommittedLog, one: usize, two: usize, broken: &mut Broken) {
-    let (left, right) = (&ghost.replicas[one], &ghost.replicas[two]);
+fn pair(committed_log: &CommittedLog, one: usize, two: usize, broken: &mut Broken) {
+    let (left, right) = (&committed_log.replicas[one], &committed_log.replicas[two]);
     let limit = left.high_watermark.min(right.high_watermark).min(left.end).min(right.end);
-    if one < two && log_matching::comparable(ghost, one) && log_matching::comparable(ghost, two) {
+    if one < two
+        && log_matching::comparable(committed_log, one)
+        && log_matching::comparable(committed_log, two)
+    {
         let found = overlapping(&left.batches, &right.batches, limit)
-            .find(|(here, there)| here != there && here.last_offset >= ghost.deleted);
+            .find(|(here, there)| here != there && here.last_offset >= committed_log.deleted);
         broken.extend(found.map(|(here, _)| (log_matching::INFO.name, here.base_offset)));
     }
-    if weak_isr::applies(ghost, one, two) {
-        let found =
-            weak_isr::first_missing(&left.batches, &right.batches, ghost.deleted, left.high_watermark);
-        let found = found.filter(|offset| !weak_isr::is_declared(ghost, left, *offset));
+    if weak_isr::applies(committed_log, one, two) {
+        let found = weak_isr::first_missing(
+            &left.batches,
+            &right.batches,
+            committed_log.deleted,
+            left.high_watermark,
+        );
+        let found = found.filter(|offset| !weak_isr::is_declared(committed_log, left, *offset));
         broken.extend(found.map(|offset| (weak_isr::INFO.name, offset)));
     }
     if one < two {
         broken.extend(
-            first_other_prefix(left, right, ghost).map(|offset| (prefix_per_epoch::INFO.name, offset)),
+            first_other_prefix(left, right, committed_log)
+                .map(|offset| (prefix_per_epoch::INFO.name, offset)),
         );
     }
 }
@@ -443,7 +458,7 @@ fn overlapping<'a>(
 ///
 /// Ignores an offset that was reused after a data loss that the settings allow. Also ignores an offset whose preceding
 /// batch was deleted by retention or by an operator.
-fn first_other_prefix(left: &Seen, right: &Seen, ghost: &CommittedLog) -> Option<Offset> {
+fn first_other_prefix(left: &Seen, right: &Seen, committed_log: &CommittedLog) -> Option<Offset> {
     let mut there = 0;
     for here in 0..left.batches.len() {
         let one = prefix_per_epoch::link(&left.batches, here, left.node);
@@ -455,8 +470,8 @@ fn first_other_prefix(left: &Seen, right: &Seen, ghost: &CommittedLog) -> Option
         };
         if other.is_some_and(|other| prefix_per_epoch::key(other) == prefix_per_epoch::key(&one.batch))
             && !prefix_per_epoch::agree(&one, &prefix_per_epoch::link(&right.batches, there, right.node))
-            && !ghost.given_anew.contains(&prefix_per_epoch::key(&one.batch))
-            && (other != Some(&one.batch) || one.batch.base_offset > ghost.deleted)
+            && !committed_log.given_anew.contains(&prefix_per_epoch::key(&one.batch))
+            && (other != Some(&one.batch) || one.batch.base_offset > committed_log.deleted)
         {
             return Some(one.batch.base_offset);
         }

@@ -178,8 +178,16 @@ impl ClientResults {
             }
             _ => None,
         });
-        let Some(ghost) = checks.history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
-        let starts = ghost.replicas.iter().map(|seen| seen.start).chain([checks.history.ever_deleted(ghost)]);
+        let Some(committed_log) =
+            checks.history.get(*partition).filter(|committed_log| !committed_log.is_made_anew)
+        else {
+            return;
+        };
+        let starts = committed_log
+            .replicas
+            .iter()
+            .map(|seen| seen.start)
+            .chain([checks.history.ever_deleted(committed_log)]);
         if told != Some(*to) && starts.into_iter().all(|start| start < *to) {
             self.late_starts.insert((*partition, *to));
         }
@@ -206,15 +214,18 @@ impl ClientResults {
     /// Called after every simulation event.
     pub(in crate::observers::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
-            let Some(ghost) = checks.history.get(*partition) else { continue };
+            let Some(committed_log) = checks.history.get(*partition) else { continue };
             let replicas =
                 nodes.brokers().filter_map(|(node, of)| Some((node, nodes.replica(of, *partition)?)));
             *left = replicas.into_iter().any(|(node, view)| {
-                let leads = view.role == Role::Leader || ghost.appenders.iter().any(|(_, by)| *by == node);
+                let leads =
+                    view.role == Role::Leader || committed_log.appenders.iter().any(|(_, by)| *by == node);
                 let holds = |batch: &BatchInfo| (batch.base_offset, batch.epoch, batch.crc) == *last;
                 let is_compacted = checks.history.lives.get(*partition).is_some_and(LogLife::is_compacted);
-                let logical =
-                    ghost.replica(node).filter(|_| is_compacted).map(|seen| seen.batches.iter().any(holds));
+                let logical = committed_log
+                    .replica(node)
+                    .filter(|_| is_compacted)
+                    .map(|seen| seen.batches.iter().any(holds));
                 let has_position = view.log.start_offset() <= last.0
                     && view.log.end_offset() >= *position
                     && logical.unwrap_or_else(|| view.log.batches().iter().any(holds));
@@ -226,14 +237,15 @@ impl ClientResults {
     /// Finds and stores the offsets at which a consumer skipped committed records in this poll.
     fn find_gaps(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, position, batches, .. } = delivery else { return };
-        let Some(ghost) = checks.history.get(*partition) else { return };
+        let Some(committed_log) = checks.history.get(*partition) else { return };
         let begin = || ReadHistory { start: *from, position: *from, ..ReadHistory::default() };
         let given = self.given.entry((node, *partition)).or_insert_with(begin);
         if given.is_of_deleted_topic {
             *given = begin();
-            let records = ghost.committed.iter().map(|old| old.batch).filter(|batch| !batch.is_control);
+            let records =
+                committed_log.committed.iter().map(|old| old.batch).filter(|batch| !batch.is_control);
             let mut offsets = records.flat_map(|batch| batch.base_offset.0..=batch.last_offset.0).map(Offset);
-            let skipped = offsets.find(|offset| ghost.deleted <= *offset && offset < from);
+            let skipped = offsets.find(|offset| committed_log.deleted <= *offset && offset < from);
             self.gaps.extend(skipped.map(|offset| (*partition, offset)));
         }
         if *from < given.position {
@@ -256,7 +268,7 @@ impl ClientResults {
         given.passed.push((end.max(*from), *position));
         let holes = (from.0..end.0).map(Offset).find(|offset| !covered(*offset));
         let gap = if *from > first_gap { Some(first_gap) } else { holes };
-        let gap = gap.filter(|gap| *gap >= ghost.deleted);
+        let gap = gap.filter(|gap| *gap >= committed_log.deleted);
         self.gaps.extend(gap.map(|gap| (*partition, gap)));
         for header in batches.iter().map(|batch| &batch.header) {
             if header.last_offset() >= *from
@@ -266,11 +278,11 @@ impl ClientResults {
             }
         }
         given.position = *position;
-        if gap.is_some() || !batches.iter().any(|batch| no_silent_gap::is_committed(batch, ghost)) {
+        if gap.is_some() || !batches.iter().any(|batch| no_silent_gap::is_committed(batch, committed_log)) {
             return;
         }
-        let least = given.start.max(ghost.deleted);
-        let passed = ghost.committed.iter().map(|old| &old.batch);
+        let least = given.start.max(committed_log.deleted);
+        let passed = committed_log.committed.iter().map(|old| &old.batch);
         let mut passed = passed.filter(|batch| (least..*from).contains(&batch.base_offset));
         let is_left_out = |batch: &BatchInfo| {
             let mut passed = given.passed.iter();
@@ -343,8 +355,11 @@ impl ClientResults {
     ) {
         let reads = self.reads();
         for partition in checks.history.partitions() {
-            let ghost = checks.history.get(partition).expect("the partition is known to the checkers");
-            let lossless = ghost.unclean.is_none() && ghost.lost.is_empty() && !excused.contains(&partition);
+            let committed_log =
+                checks.history.get(partition).expect("the partition is known to the checkers");
+            let lossless = committed_log.unclean.is_none()
+                && committed_log.lost.is_empty()
+                && !excused.contains(&partition);
             let agree = |property: &'static str, mut again: BTreeSet<Offset>, exactly: bool| {
                 let is_current =
                     |offset: &Offset| !self.of_deleted_topics.contains(&(property, partition, *offset));
@@ -366,7 +381,7 @@ impl ClientResults {
             };
             agree(read_below_high_watermark::INFO.name, self.above_high_watermark(partition), true);
             agree(offset_unique::INFO.name, differing(&reads, partition), lossless);
-            agree(consistent_read::INFO.name, read_and_lost(&reads, ghost), true);
+            agree(consistent_read::INFO.name, read_and_lost(&reads, committed_log), true);
             agree(end_offset_monotone::INFO.name, self.ends_that_went_back(partition), lossless);
             let of_this = |all: &BTreeSet<(TopicPartition, Offset)>| -> BTreeSet<Offset> {
                 all.iter().filter(|(of, _)| *of == partition).map(|(_, offset)| *offset).collect()
@@ -397,9 +412,9 @@ impl ClientResults {
             // Only then does this test code require the `producer-order` checker to detect a reordering.
             let holds_all = |seen: &Seen| {
                 let holds = |batch: BatchInfo| seen.batches.iter().any(|other| *other == batch);
-                acked(ghost, checks).all(|(_, batch)| batch.is_some_and(holds))
+                acked(committed_log, checks).all(|(_, batch)| batch.is_some_and(holds))
             };
-            let all_stand = lossless && ghost.replicas.iter().any(holds_all);
+            let all_stand = lossless && committed_log.replicas.iter().any(holds_all);
             let again = self.out_of_order(partition, checks);
             let found = agree(producer_order::INFO.name, again.clone(), false);
             // Assert that the `producer-order` checker and this test code agree on whether any record was reordered.
@@ -410,7 +425,7 @@ impl ClientResults {
                 "the incremental checker and the from-scratch check disagree about producer-order in \
                  {partition}: {again:?}"
             );
-            acked_and_gone(ghost, checks);
+            acked_and_gone(committed_log, checks);
         }
     }
 
@@ -502,22 +517,22 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
 
 /// Returns the offsets of the committed batches that were lost after a consumer had read them. Losses that the settings
 /// allow are omitted.
-fn read_and_lost(reads: &Reads, ghost: &CommittedLog) -> BTreeSet<Offset> {
+fn read_and_lost(reads: &Reads, committed_log: &CommittedLog) -> BTreeSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
-            (*partition, *base, *crc) == (ghost.partition, batch.base_offset, batch.crc)
+            (*partition, *base, *crc) == (committed_log.partition, batch.base_offset, batch.crc)
         })
     };
-    let undeclared = ghost.lost.iter().filter(|(_, declared)| declared.is_none());
+    let undeclared = committed_log.lost.iter().filter(|(_, declared)| declared.is_none());
     undeclared.filter(|(old, _)| was_read(&old.batch)).map(|(old, _)| old.batch.base_offset).collect()
 }
 
 /// Returns the acknowledged `send()` calls to this partition, each with its batch in the log.
 fn acked<'a>(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     checks: &'a Checks,
 ) -> impl Iterator<Item = (&'a Send, Option<BatchInfo>)> {
-    let partition = ghost.partition;
+    let partition = committed_log.partition;
     let acked = move |send: &&Send| {
         send.partition == partition && matches!(send.outcome, Outcome::Acked(..)) && !send.is_deleted
     };
@@ -526,27 +541,28 @@ fn acked<'a>(
 
 /// Returns whether any replica's log contains the batch or a duplicate of it. Also returns true if the batch is below
 /// any replica's log start offset.
-fn is_in_any_log(ghost: &CommittedLog, batch: BatchInfo) -> bool {
+fn is_in_any_log(committed_log: &CommittedLog, batch: BatchInfo) -> bool {
     let holds = |seen: &Seen| seen.batches.iter().any(|other| other.crc == batch.crc);
-    ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
+    committed_log.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
 
 /// Panics if the checkers did not report a lost write. A write is lost if its batch was acknowledged with `acks=all`
 /// and is in no log. Losses that the settings allow are ignored.
-fn acked_and_gone(ghost: &CommittedLog, checks: &Checks) {
-    for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
+fn acked_and_gone(committed_log: &CommittedLog, checks: &Checks) {
+    for (send, batch) in acked(committed_log, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };
-        let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch == batch);
-        let is_declared = lost.is_some_and(|(_, declared)| declared.is_some()) || !ghost.lossy.is_empty();
-        let key = (acked_durable::INFO.name, ghost.partition, batch.base_offset);
+        let lost = committed_log.lost.iter().rev().find(|(old, _)| old.batch == batch);
+        let is_declared =
+            lost.is_some_and(|(_, declared)| declared.is_some()) || !committed_log.lossy.is_empty();
+        let key = (acked_durable::INFO.name, committed_log.partition, batch.base_offset);
         assert!(
-            is_in_any_log(ghost, batch)
-                || batch.last_offset < ghost.deleted
+            is_in_any_log(committed_log, batch)
+                || batch.last_offset < committed_log.deleted
                 || is_declared
                 || checks.found.contains(&key),
             "{} ({} offset {}) was acknowledged and is gone, but no checker reported it",
             send.name(),
-            ghost.partition,
+            committed_log.partition,
             batch.base_offset
         );
     }

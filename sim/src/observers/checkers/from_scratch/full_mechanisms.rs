@@ -124,7 +124,8 @@ impl Mechanisms {
         broken: &mut Broken,
     ) {
         let (partition, node) = key;
-        let ghost = checks.history.get(partition).expect("a changed partition is known to the checkers");
+        let committed_log =
+            checks.history.get(partition).expect("a changed partition is known to the checkers");
         let (start, end, batches) = (view.log.start_offset(), view.log.end_offset(), view.log.batches());
         let life = checks.history.lives.get(partition);
         let batches: Vec<_> =
@@ -141,8 +142,8 @@ impl Mechanisms {
             lost_power: false,
             grown: Vec::new(),
         };
-        let is_whole = ghost.lossy.is_empty() && ghost.damaged.is_empty();
-        if start > ghost.ordered.max(checks.history.ever_deleted(ghost)) && is_whole {
+        let is_whole = committed_log.lossy.is_empty() && committed_log.damaged.is_empty();
+        if start > committed_log.ordered.max(checks.history.ever_deleted(committed_log)) && is_whole {
             broken.insert((start_as_ordered::INFO.name, Some(partition), None));
         }
         let before = self.held.remove(&key);
@@ -153,7 +154,7 @@ impl Mechanisms {
             };
             let mut needed =
                 before.batches.iter().filter(|batch| batch.last_offset >= start && batch.last_offset < safe);
-            let lost = needed.find(|batch| !kept(batch)).filter(|_| !ghost.damaged.contains(&node));
+            let lost = needed.find(|batch| !kept(batch)).filter(|_| !committed_log.damaged.contains(&node));
             broken
                 .extend(lost.map(|lost| (restart_keeps::INFO.name, Some(partition), Some(lost.base_offset))));
         }
@@ -194,13 +195,14 @@ impl Mechanisms {
         for batch in batches {
             bytes.entry((batch.crc, batch.size, batch.max_timestamp)).or_insert_with(Vec::new).push(*batch);
         }
-        let ghost = checks.history.get(partition).expect("a changed partition is known to the checkers");
+        let committed_log =
+            checks.history.get(partition).expect("a changed partition is known to the checkers");
         let mut nothing = Vec::new();
         let context = context_without_event(checks, nodes, &mut nothing);
         for copies in bytes.into_values().filter(|copies| copies.len() > 1) {
             let last = *copies.last().expect("the log has several copies of the batch");
             let log = copies.into_iter().collect();
-            if appended_once::problem(&last, &log, ghost, &context).is_some() {
+            if appended_once::problem(&last, &log, committed_log, &context).is_some() {
                 broken.insert((appended_once::INFO.name, Some(partition), None));
             }
         }
@@ -213,7 +215,8 @@ impl Mechanisms {
         checks: &Checks,
         broken: &mut Broken,
     ) {
-        let ordered = checks.history.get(key.0).is_some_and(|ghost| ghost.deletion == Deletion::Begun);
+        let ordered =
+            checks.history.get(key.0).is_some_and(|committed_log| committed_log.deletion == Deletion::Begun);
         let Some(held) = self.held.remove(&key).filter(|held| !ordered && held.epoch != LeaderEpoch::NONE)
         else {
             return;

@@ -1,9 +1,8 @@
 //! The committed log of a partition, and the last observed state of its replicas.
 //!
 //! The *committed log* ([`CommittedLog`]) lists the batches that some leader's high watermark has passed. Only the
-//! checkers keep it, so the code calls it `ghost`, after ghost state in formal verification. The checkers move lost
-//! batches to [`CommittedLog::lost`], even if the loss is allowed ([`Declared`]). They then change the committed log to
-//! match the new leader's log.
+//! checkers keep it. They move lost batches to [`CommittedLog::lost`], even if the loss is allowed ([`Declared`]). They
+//! then change the committed log to match the new leader's log.
 //!
 //! Any replica may lack the records that one replica has deleted by retention or for DeleteRecords. That remains true
 //! if a crash restores them on that replica. See [`CommittedLog::ordered`] and [`CommittedLog::deleted`]. If a log

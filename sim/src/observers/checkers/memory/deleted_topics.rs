@@ -37,11 +37,12 @@ impl DeletedTopics {
     }
 
     /// Stores the offset and CRC of each batch of a partition whose topic has just been deleted.
-    pub fn add(&mut self, ghost: &CommittedLog, life: Option<&LogLife>, at: Time) {
-        let deleted = Arc::make_mut(self.partitions.entry(ghost.partition).or_default());
-        let held = ghost.replicas.iter().flat_map(|seen| seen.batches.iter());
+    pub fn add(&mut self, committed_log: &CommittedLog, life: Option<&LogLife>, at: Time) {
+        let deleted = Arc::make_mut(self.partitions.entry(committed_log.partition).or_default());
+        let held = committed_log.replicas.iter().flat_map(|seen| seen.batches.iter());
         let held = held.chain(life.into_iter().flat_map(|life| life.originals.keys()));
-        held.chain(ghost.drops.iter().map(|drop| &drop.batch)).for_each(|batch| deleted.add(batch, at));
+        held.chain(committed_log.drops.iter().map(|drop| &drop.batch))
+            .for_each(|batch| deleted.add(batch, at));
     }
 
     /// Stores the offset and CRC of the batches that a broker has appended to its replica of an already deleted topic.

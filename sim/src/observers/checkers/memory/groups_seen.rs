@@ -342,5 +342,5 @@ pub(in crate::observers::checkers) fn led_offsets_partition<'a>(
     nodes: &Nodes,
     group: &str,
 ) -> Option<&'a CommittedLog> {
-    offsets_partition(history, nodes, group).filter(|ghost| ghost.current_leader().is_some())
+    offsets_partition(history, nodes, group).filter(|committed_log| committed_log.current_leader().is_some())
 }

@@ -1,8 +1,8 @@
 //! Tracks the state of every replica, and how that state changes, as input for all checkers.
 //!
 //! After a simulation event, each changed replica is compared with its last observed state. The comparison produces a
-//! [`Change`] and updates the partition's list of committed batches ([`super::committed_log`]). Its cost depends on the size of
-//! the change, not on the size of the log.
+//! [`Change`] and updates the partition's list of committed batches ([`super::committed_log`]). Its cost depends on the
+//! size of the change, not on the size of the log.
 
 use super::LifeEvent;
 pub use super::committed_log::{
@@ -64,7 +64,7 @@ pub struct Change {
 /// The observed state of all partitions.
 #[derive(Clone, Default, Debug)]
 pub struct History {
-    ghosts: PartitionMap<Arc<CommittedLog>>,
+    committed_logs: PartitionMap<Arc<CommittedLog>>,
     /// The change counter of the partitions' leaders, ISRs and replica assignments, as of the last time the checkers
     /// read them. The checkers read them again when the counter changes.
     pub states_version: u64,
@@ -94,34 +94,38 @@ pub struct History {
 impl History {
     /// Returns every known partition.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
-        self.ghosts.keys()
+        self.committed_logs.keys()
     }
 
     /// Returns the observed state of every partition.
-    pub fn ghosts(&self) -> impl Iterator<Item = &CommittedLog> {
-        self.ghosts.values().map(|ghost| &**ghost)
+    pub(crate) fn committed_logs(&self) -> impl Iterator<Item = &CommittedLog> {
+        self.committed_logs.values().map(|committed_log| &**committed_log)
     }
 
     /// Returns the observed state of a partition.
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&CommittedLog> {
-        self.ghosts.get(partition).map(|ghost| &**ghost)
+        self.committed_logs.get(partition).map(|committed_log| &**committed_log)
     }
 
     /// Returns the highest offset below which any replica has deleted records, even if the offsets were reused since.
-    pub(in crate::observers::checkers) fn ever_deleted(&self, ghost: &CommittedLog) -> Offset {
-        ghost.deleted.max(self.reused.end(ghost.partition))
+    pub(in crate::observers::checkers) fn ever_deleted(&self, committed_log: &CommittedLog) -> Offset {
+        committed_log.deleted.max(self.reused.end(committed_log.partition))
     }
 
     /// Frees each partition's list of all batches that were ever in a replica's log ([`CommittedLog::links`]). The
     /// checkers do not need that list after the run has ended.
     pub(in crate::observers::checkers) fn forget_links(&mut self) {
-        self.ghosts.values_mut().for_each(|ghost| Arc::make_mut(ghost).links = Default::default());
+        self.committed_logs
+            .values_mut()
+            .for_each(|committed_log| Arc::make_mut(committed_log).links = Default::default());
     }
 
     /// Returns the observed state of a partition for modification, and creates it if necessary.
-    pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
-        Arc::make_mut(self.ghosts.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))))
+    pub(crate) fn committed_log_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
+        Arc::make_mut(
+            self.committed_logs.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))),
+        )
     }
 
     /// Returns the observed state of a partition, and its `LogLife` for modification. The `LogLife` lists what
@@ -130,16 +134,16 @@ impl History {
         &mut self,
         partition: TopicPartition,
     ) -> Option<(&CommittedLog, &mut LogLife)> {
-        Some((self.ghosts.get(partition)?, self.lives.get_mut(partition)))
+        Some((self.committed_logs.get(partition)?, self.lives.get_mut(partition)))
     }
 
     /// Marks a topic, and its existing partitions, as ones that an operator has asked to delete.
     pub(in crate::observers::checkers) fn order_deletion(&mut self, topic: Topic) {
-        let of_topic = self.ghosts.iter_mut().filter(|(partition, _)| partition.topic == topic);
-        for (_, ghost) in of_topic {
-            let ghost = Arc::make_mut(ghost);
-            if ghost.deletion == Deletion::NotOrdered && ghost.state.is_some() {
-                ghost.deletion = Deletion::Ordered;
+        let of_topic = self.committed_logs.iter_mut().filter(|(partition, _)| partition.topic == topic);
+        for (_, committed_log) in of_topic {
+            let committed_log = Arc::make_mut(committed_log);
+            if committed_log.deletion == Deletion::NotOrdered && committed_log.state.is_some() {
+                committed_log.deletion = Deletion::Ordered;
             }
         }
         self.to_delete.entry(topic).or_default();
@@ -163,9 +167,12 @@ impl History {
         let agreed = nodes.control_plane();
         let mut gone = Vec::new();
         if nodes.has_zookeeper() {
-            let ordered = self.ghosts().filter(|ghost| ghost.deletion != Deletion::NotOrdered);
+            let ordered =
+                self.committed_logs().filter(|committed_log| committed_log.deletion != Deletion::NotOrdered);
             gone.extend(
-                ordered.map(|ghost| ghost.partition).filter(|of| agreed.partition_state(*of).is_none()),
+                ordered
+                    .map(|committed_log| committed_log.partition)
+                    .filter(|of| agreed.partition_state(*of).is_none()),
             );
         } else {
             // In KRaft mode, detect a topic's deletion by a change of its topic id. The name may never disappear from
@@ -173,19 +180,20 @@ impl History {
             for (topic, id) in &mut self.to_delete {
                 let before = std::mem::replace(id, agreed.topic_id(*topic));
                 if before.is_some() && before != *id {
-                    gone.extend(self.ghosts.keys().filter(|partition| partition.topic == *topic));
+                    gone.extend(self.committed_logs.keys().filter(|partition| partition.topic == *topic));
                 }
             }
         }
         for &partition in &gone {
-            let ghost = self.ghosts.get_mut(partition).expect("the partition was just listed");
-            self.deleted.add(ghost, self.lives.remove(partition).as_deref(), nodes.now);
+            let committed_log =
+                self.committed_logs.get_mut(partition).expect("the partition was just listed");
+            self.deleted.add(committed_log, self.lives.remove(partition).as_deref(), nodes.now);
             self.reused.remove(partition);
             // Reset the checkers' state of the deleted partition, but keep the offset that DeleteRecords requested.
             // That request has no topic id. If it is still in flight, it will apply to a new topic with the same name.
-            *ghost = Arc::new(CommittedLog {
+            *committed_log = Arc::new(CommittedLog {
                 is_made_anew: true,
-                ordered: ghost.ordered,
+                ordered: committed_log.ordered,
                 ..CommittedLog::new(partition)
             });
         }
@@ -241,7 +249,7 @@ impl History {
             candidates.unwrap_or_else(|| agreed.partitions()).into_iter().chain(deleted.iter().copied())
         {
             let Some((state, _)) = agreed.partition_state(partition) else { continue };
-            let old = self.get(partition).and_then(|ghost| ghost.state.as_ref());
+            let old = self.get(partition).and_then(|committed_log| committed_log.state.as_ref());
             let same = old.is_some_and(|old| {
                 old.leader == state.leader && old.leader_epoch == state.leader_epoch && old.isr == state.isr
             });
@@ -271,19 +279,19 @@ impl History {
             // Data loss after an unclean election is expected only if the operator allowed such elections.
             let declared =
                 !clean && (self.is_unclean_election_requested(partition) || may_be_unclean(partition, nodes));
-            let ghost = self.ghost_mut(partition);
+            let committed_log = self.committed_log_mut(partition);
             if declared {
-                ghost.unclean = Some(state.leader_epoch);
-                ghost.unclean_pending = true;
+                committed_log.unclean = Some(state.leader_epoch);
+                committed_log.unclean_pending = true;
             }
-            ghost.state = Some(StateSeen {
+            committed_log.state = Some(StateSeen {
                 leader: state.leader,
                 leader_epoch: state.leader_epoch,
                 isr: state.isr.clone(),
                 assigned,
                 leaving,
             });
-            ghost.record_unassigned(
+            committed_log.record_unassigned(
                 agreed.assignment(partition),
                 nodes.broker_nodes().map(|(broker, _)| broker),
             );
@@ -327,21 +335,24 @@ impl History {
         nodes: &Nodes,
     ) {
         let alive = nodes.slot(node).status != Status::Down;
-        for ghost in self.ghosts.values_mut() {
-            if !ghost.replicas.iter().any(|seen| seen.node == node) {
+        for committed_log in self.committed_logs.values_mut() {
+            if !committed_log.replicas.iter().any(|seen| seen.node == node) {
                 continue;
             }
-            let ghost = Arc::make_mut(ghost);
+            let committed_log = Arc::make_mut(committed_log);
             if matches!(life, LifeEvent::LostPower | LifeEvent::DiskDamaged) {
-                ghost.lossy.insert(node);
+                committed_log.lossy.insert(node);
                 if life == LifeEvent::DiskDamaged {
-                    ghost.damaged.insert(node);
+                    committed_log.damaged.insert(node);
                 }
             }
             let is_offline =
-                nodes.broker(node).is_some_and(|broker| broker.is_replica_offline(ghost.partition));
-            let seen =
-                ghost.replicas.iter_mut().find(|seen| seen.node == node).expect("the replica was just found");
+                nodes.broker(node).is_some_and(|broker| broker.is_replica_offline(committed_log.partition));
+            let seen = committed_log
+                .replicas
+                .iter_mut()
+                .find(|seen| seen.node == node)
+                .expect("the replica was just found");
             seen.alive = alive && !is_offline;
             seen.lost_power |= life == LifeEvent::LostPower;
             if life != LifeEvent::DiskDamaged {
@@ -384,14 +395,14 @@ impl History {
     /// Observes which replicas were in a failed log directory when the broker's process ended. Call this function
     /// before passing the end of the process to [`History::on_process_event`].
     pub(in crate::observers::checkers) fn on_broker_exit(&mut self, node: NodeId, broker: &Broker) {
-        let partitions = self.ghosts.values().map(|ghost| ghost.partition);
+        let partitions = self.committed_logs.values().map(|committed_log| committed_log.partition);
         let failed: Vec<_> = partitions.filter(|partition| broker.has_failed_directory(*partition)).collect();
         failed.into_iter().for_each(|partition| self.on_offline(node, partition));
     }
 
     /// Observes that the log directory of a replica has failed.
     fn on_offline(&mut self, node: NodeId, partition: TopicPartition) {
-        let seen = self.get(partition).and_then(|ghost| ghost.replica(node));
+        let seen = self.get(partition).and_then(|committed_log| committed_log.replica(node));
         if seen.is_some_and(|seen| matches!(seen.role, Role::Follower(_))) {
             self.failed_followers.insert((node, partition));
         }
@@ -414,7 +425,8 @@ impl History {
         if broker.is_replica_offline(partition) || broker.has_two_logs(partition) {
             // The replica's log still exists, but the broker does not use it: its log directory has failed, or the
             // broker has loaded the log of a deleted topic first. Treat the replica as if its broker were down.
-            for seen in self.ghost_mut(partition).replicas.iter_mut().filter(|seen| seen.node == node) {
+            for seen in self.committed_log_mut(partition).replicas.iter_mut().filter(|seen| seen.node == node)
+            {
                 (seen.alive, seen.role) = (false, Role::Idle);
                 seen.isr.clear();
             }
@@ -424,17 +436,18 @@ impl History {
             self.deleted.on_log(partition, view.log.batches(), at);
         }
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
-        let ghost = self.ghost_mut(partition);
-        if ghost.deletion != Deletion::Begun {
+        let committed_log = self.committed_log_mut(partition);
+        if committed_log.deletion != Deletion::Begun {
             // The broker has removed this replica. With ZooKeeper, treat the removal as part of a topic deletion only
             // if the topic is marked for deletion. An operator's request to delete the topic is not enough: the request
             // may have been refused, or may be older than the partition. KRaft mode needs no such check, because
             // brokers remove a deleted topic's replicas only after the topic is gone from the metadata.
-            let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
-            ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
+            let is_marked = nodes.has_zookeeper() && is_being_deleted && committed_log.state.is_some();
+            committed_log.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }
-        ghost.record_unassigned(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
-        ghost.forget(node, at);
+        committed_log
+            .record_unassigned(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
+        committed_log.forget(node, at);
     }
 
     /// Returns whether a replica is left over from a deleted topic that had the same name as the current topic. With
@@ -451,7 +464,10 @@ impl History {
         view: &ReplicaView<'_>,
         nodes: &Nodes,
     ) -> bool {
-        if !self.get(partition).is_some_and(|ghost| ghost.is_made_anew && ghost.replica(node).is_none()) {
+        if !self
+            .get(partition)
+            .is_some_and(|committed_log| committed_log.is_made_anew && committed_log.replica(node).is_none())
+        {
             return false;
         }
         let agreed = nodes.control_plane();
@@ -480,35 +496,38 @@ impl History {
             self.on_no_replica(node, partition, broker, nodes, at);
             return None;
         };
-        let ghost = Arc::make_mut(
-            self.ghosts.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))),
+        let committed_log = Arc::make_mut(
+            self.committed_logs.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))),
         );
-        let index = match ghost.replicas.iter().position(|seen| seen.node == node) {
+        let index = match committed_log.replicas.iter().position(|seen| seen.node == node) {
             Some(index) => index,
             None => {
-                let place = ghost.replicas.partition_point(|seen| seen.node < node);
-                ghost.replicas.insert(place, Seen::empty(node, broker.id()));
+                let place = committed_log.replicas.partition_point(|seen| seen.node < node);
+                committed_log.replicas.insert(place, Seen::empty(node, broker.id()));
                 place
             }
         };
-        let seen = &mut ghost.replicas[index];
+        let seen = &mut committed_log.replicas[index];
         let restarted = seen.life != slot.life;
         let role_changed = restarted || seen.role != view.role || seen.leader_epoch != view.leader_epoch;
         let before = (!restarted).then_some(seen.high_watermark);
-        let (start, deleted_before) = (view.log.start_offset(), ghost.deleted);
-        let (kept, dropped) = self.lives.take_log(ghost, index, &view, restarted, at);
-        if kept < ghost.replicas[index].batches.len() {
-            share_log(&mut ghost.replicas, index, kept);
+        let (start, deleted_before) = (view.log.start_offset(), committed_log.deleted);
+        let (kept, dropped) = self.lives.take_log(committed_log, index, &view, restarted, at);
+        if kept < committed_log.replicas[index].batches.len() {
+            share_log(&mut committed_log.replicas, index, kept);
         }
-        let seen = &ghost.replicas[index];
+        let seen = &committed_log.replicas[index];
         let start_rose = seen.start < start;
         // A broker that was removed from the partition's replicas and added again starts with a new log.
         let was_removed = || {
             view.log.end_offset() == Offset::ZERO
-                && ghost.out.iter().any(|(out, epoch)| *out == seen.broker && *epoch >= seen.leader_epoch)
+                && committed_log
+                    .out
+                    .iter()
+                    .any(|(out, epoch)| *out == seen.broker && *epoch >= seen.leader_epoch)
         };
         let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
-        let may_be_shorter = || ghost.damaged.contains(&node) || was_removed();
+        let may_be_shorter = || committed_log.damaged.contains(&node) || was_removed();
         let lost_over_restart = if restarted && seen.life > 0 && !may_be_shorter() {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
@@ -519,8 +538,10 @@ impl History {
             // A truncation that a directory failure has interrupted explains only the loss of uncommitted batches.
             let is_needed = |batch: &BatchInfo| {
                 !may_have_truncated
-                    || (ghost.deleted..seen.high_watermark).contains(&batch.last_offset)
-                        && ghost.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
+                    || (committed_log.deleted..seen.high_watermark).contains(&batch.last_offset)
+                        && committed_log
+                            .committed_at(batch.base_offset)
+                            .is_some_and(|old| old.batch == *batch)
             };
             let stored: Vec<BatchInfo> =
                 dropped.iter().copied().filter(is_stored).filter(is_needed).collect();
@@ -531,11 +552,11 @@ impl History {
         let leads_on = !role_changed && view.role == Role::Leader;
         let came = view.maximal_isr.iter().copied().filter(|member| !seen.maximal_isr.contains(member));
         let admitted = came.filter(|_| leads_on).collect();
-        let seen = &mut ghost.replicas[index];
+        let seen = &mut committed_log.replicas[index];
         let (isr_changed, epochs_changed) = seen.observe(&view, slot.life);
-        ghost.deleted = ghost.deleted.max(seen.start.min(ghost.ordered));
-        if ghost.deleted > deleted_before {
-            self.reused.on_deletion(ghost, index, deleted_before, start_rose);
+        committed_log.deleted = committed_log.deleted.max(seen.start.min(committed_log.ordered));
+        if committed_log.deleted > deleted_before {
+            self.reused.on_deletion(committed_log, index, deleted_before, start_rose);
         }
         if (isr_changed || role_changed)
             && view.role == Role::Leader
@@ -545,36 +566,37 @@ impl History {
         }
         let cut = restarted || !dropped.is_empty();
         if cut {
-            let seen = &mut ghost.replicas[index];
+            let seen = &mut committed_log.replicas[index];
             let kept_to = dropped.first().map_or(seen.end, |first| first.base_offset);
-            let complete = ghost.committed.partition_point(|old| old.batch.last_offset < kept_to);
+            let complete = committed_log.committed.partition_point(|old| old.batch.last_offset < kept_to);
             seen.complete = seen.complete.min(complete);
-            ghost.matched.cut(node, kept_to);
-            ghost.weakly_matched.cut(node, kept_to);
+            committed_log.matched.cut(node, kept_to);
+            committed_log.weakly_matched.cut(node, kept_to);
         }
         if !dropped.is_empty() {
-            let (why, by_loss) = drop_cause(ghost, node, &view);
+            let (why, by_loss) = drop_cause(committed_log, node, &view);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
-            ghost.drops.extend(dropped.into_iter().map(drop));
+            committed_log.drops.extend(dropped.into_iter().map(drop));
         }
         let minimum_changed =
-            view.role == Role::Leader && view.min_insync_replicas != ghost.min_insync_replicas;
+            view.role == Role::Leader && view.min_insync_replicas != committed_log.min_insync_replicas;
         if view.role == Role::Leader {
-            ghost.set_minimum(view.min_insync_replicas);
+            committed_log.set_minimum(view.min_insync_replicas);
         }
         // The elected broker may already be behind the controller's leader epoch when it learns of its election.
-        let is_unclean =
-            ghost.unclean_pending && view.role == Role::Leader && Some(view.leader_epoch) >= ghost.unclean;
-        if is_unclean || role_changed && ghost.current_leader() == Some(index) {
-            self.reused.on_election(ghost, index, at);
+        let is_unclean = committed_log.unclean_pending
+            && view.role == Role::Leader
+            && Some(view.leader_epoch) >= committed_log.unclean;
+        if is_unclean || role_changed && committed_log.current_leader() == Some(index) {
+            self.reused.on_election(committed_log, index, at);
         }
         if is_unclean {
-            let from = ghost.common_prefix(index);
-            ghost.follow(index, from, Some(Declared::UncleanElection), at);
-            ghost.unclean_pending = false;
+            let from = committed_log.common_prefix(index);
+            committed_log.follow(index, from, Some(Declared::UncleanElection), at);
+            committed_log.unclean_pending = false;
         }
         let passed_before = before.filter(|_| !role_changed).unwrap_or(Offset::ZERO);
-        let committed_from = ghost.commit(index, passed_before, at);
+        let committed_from = committed_log.commit(index, passed_before, at);
         let change = Change {
             node,
             index,
@@ -590,8 +612,8 @@ impl History {
             high_watermark_before: before,
             committed_from,
         };
-        let ever_deleted = ghost.deleted.max(self.reused.end(partition));
-        Some((change, view, ghost, ever_deleted))
+        let ever_deleted = committed_log.deleted.max(self.reused.end(partition));
+        Some((change, view, committed_log, ever_deleted))
     }
 }
 
@@ -624,14 +646,14 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
 
 /// Returns a description of why a replica truncated or lost batches, and whether the cause was a power loss or disk
 /// damage.
-fn drop_cause(ghost: &CommittedLog, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
+fn drop_cause(committed_log: &CommittedLog, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
     match view.last_cut {
         Some(decided) if view.role != Role::Idle => {
             let (release_dependent_behaviour, variant_in_use) = (&decided.rule, &decided.value);
             (format!("rule {release_dependent_behaviour} {variant_in_use}").into(), false)
         }
-        _ if !ghost.lossy.contains(&node) => ("log recovery".into(), false),
-        _ if ghost.damaged.contains(&node) => ("disk damage".into(), true),
+        _ if !committed_log.lossy.contains(&node) => ("log recovery".into(), false),
+        _ if committed_log.damaged.contains(&node) => ("disk damage".into(), true),
         _ => ("a power loss".into(), true),
     }
 }

@@ -97,41 +97,41 @@ impl LogLives {
     #[inline]
     pub fn take_log(
         &mut self,
-        ghost: &mut CommittedLog,
+        committed_log: &mut CommittedLog,
         index: usize,
         view: &ReplicaView<'_>,
         restarted: bool,
         at: Time,
     ) -> (usize, Vec<BatchInfo>) {
-        let (seen, log) = (&mut ghost.replicas[index], view.log);
-        let known = self.get(ghost.partition);
+        let (seen, log) = (&mut committed_log.replicas[index], view.log);
+        let known = self.get(committed_log.partition);
         let is_compacted = known.is_some_and(LogLife::is_compacted)
             || log.config().cleanup.compact
                 && (log.segment_count() > 1
-                    || seen.role != view.role && !is_internal(ghost.partition.topic.name()));
+                    || seen.role != view.role && !is_internal(committed_log.partition.topic.name()));
         let by_retention = log.start_offset() > seen.start && !restarted && is_by_retention(seen, log);
         if !(is_compacted || by_retention || restarted && known.is_some()) {
             return seen.take_log(log.batches(), log.start_offset());
         }
         if by_retention {
-            self.on_retention(ghost, index, log, at);
+            self.on_retention(committed_log, index, log, at);
         }
-        self.take_changed_log(ghost, index, log, is_compacted, restarted)
+        self.take_changed_log(committed_log, index, log, is_compacted, restarted)
     }
 
     /// Handles a deletion by retention on the replica at `index`: stores which batches were deleted, and queues a check
     /// of the deletion.
     #[cold]
-    fn on_retention(&mut self, ghost: &mut CommittedLog, index: usize, log: &PartitionLog, at: Time) {
-        let (seen, start, config) = (&ghost.replicas[index], log.start_offset(), log.config());
-        let life = self.get_mut(ghost.partition);
+    fn on_retention(&mut self, committed_log: &mut CommittedLog, index: usize, log: &PartitionLog, at: Time) {
+        let (seen, start, config) = (&committed_log.replicas[index], log.start_offset(), log.config());
+        let life = self.get_mut(committed_log.partition);
         let is_deleted = |batch: &&BatchInfo| batch.last_offset < start;
         let by_size = config.retention_bytes.is_some_and(|bytes| log.size() >= bytes);
         let cause = if by_size { RemovalCause::RetentionSize } else { RemovalCause::RetentionTime };
         let readable =
             seen.batches.iter().take_while(is_deleted).filter(|batch| batch.last_offset >= seen.start);
         life.on_expired(readable, Removal { at, node: seen.node, cause, was_committed: false });
-        let committed_end = ghost.committed_end().max(seen.high_watermark);
+        let committed_end = committed_log.committed_end().max(seen.high_watermark);
         let first_uncommitted = seen.batches.partition_point(|batch| batch.last_offset < committed_end);
         life.expired_uncommitted
             .extend(seen.batches.iter_from(first_uncommitted).take_while(is_deleted).copied());
@@ -140,27 +140,27 @@ impl LogLives {
         let deleted = stored.iter().take_while(is_deleted).copied().collect();
         let task = Task::Retention { deleted, start: seen.start, high_watermark: seen.high_watermark };
         let node = seen.node;
-        ghost.deleted = ghost.deleted.max(start);
-        forget_deleted(ghost, life);
-        self.tasks.push((node, ghost.partition, task));
+        committed_log.deleted = committed_log.deleted.max(start);
+        forget_deleted(committed_log, life);
+        self.tasks.push((node, committed_log.partition, task));
     }
 
     #[inline(never)]
     fn take_changed_log(
         &mut self,
-        ghost: &mut CommittedLog,
+        committed_log: &mut CommittedLog,
         index: usize,
         log: &PartitionLog,
         is_compacted: bool,
         restarted: bool,
     ) -> (usize, Vec<BatchInfo>) {
-        let life = Arc::make_mut(self.partitions.get_or_insert_with(ghost.partition, Arc::default));
-        let (seen, now) = (&ghost.replicas[index], log.batches());
+        let life = Arc::make_mut(self.partitions.get_or_insert_with(committed_log.partition, Arc::default));
+        let (seen, now) = (&committed_log.replicas[index], log.batches());
         let (node, offsets) = (seen.node, (log.start_offset(), log.end_offset()));
         if !is_compacted {
             return match restarted {
-                true => rebuild(life, ghost, index, now, offsets, Cleaning::None),
-                false => ghost.replicas[index].take_log(now, offsets.0),
+                true => rebuild(life, committed_log, index, now, offsets, Cleaning::None),
+                false => committed_log.replicas[index].take_log(now, offsets.0),
             };
         }
         let before = life.stored.remove(&node).filter(|_| seen.life > 0);
@@ -174,7 +174,7 @@ impl LogLives {
         };
         let Stored { mut batches, replacements, active_base, .. } = before.unwrap_or_else(unchanged);
         let cleaning = match restarted {
-            true if seen.lost_power || ghost.damaged.contains(&node) => Cleaning::OrLoss(active_base),
+            true if seen.lost_power || committed_log.damaged.contains(&node) => Cleaning::OrLoss(active_base),
             true => Cleaning::Below(active_base),
             false if replacements != log.replacements() => Cleaning::Below(log.active_segment().base),
             false => Cleaning::None,
@@ -188,17 +188,17 @@ impl LogLives {
         let result = if has_only_grown {
             let appended = &now[batches.len()..];
             batches.extend(appended.iter().copied());
-            (append(life, ghost, index, appended), Vec::new())
+            (append(life, committed_log, index, appended), Vec::new())
         } else {
             let before = std::mem::replace(&mut batches, now.iter().copied().collect());
             if cleaning != Cleaning::None {
                 task = Some(Task::Compaction { before, restarted });
             }
-            rebuild(life, ghost, index, now, offsets, cleaning)
+            rebuild(life, committed_log, index, now, offsets, cleaning)
         };
         let (replacements, active_base) = (log.replacements(), log.active_segment().base);
         life.stored.insert(node, Stored { batches, replacements, active_base, delete_retention });
-        self.tasks.extend(task.map(|task| (node, ghost.partition, task)));
+        self.tasks.extend(task.map(|task| (node, committed_log.partition, task)));
         result
     }
 }
@@ -216,24 +216,28 @@ fn is_by_retention(before: &Seen, log: &PartitionLog) -> bool {
 
 /// Frees the checkers' data about batches that retention has deleted on all running replicas. Does nothing until enough
 /// of those batches have accumulated.
-fn forget_deleted(ghost: &mut CommittedLog, life: &mut LogLife) {
+fn forget_deleted(committed_log: &mut CommittedLog, life: &mut LogLife) {
     let lowest_start = |of_running_only: bool| {
-        let starts =
-            ghost.replicas.iter().filter(|seen| seen.alive || !of_running_only).map(|seen| seen.start);
-        starts.fold(ghost.deleted, Offset::min)
+        let starts = committed_log
+            .replicas
+            .iter()
+            .filter(|seen| seen.alive || !of_running_only)
+            .map(|seen| seen.start);
+        starts.fold(committed_log.deleted, Offset::min)
     };
     let (of_running, of_all) = (lowest_start(true), lowest_start(false));
     // Count the committed batches that retention has deleted on all running replicas, so that their entries can be
     // freed. Keep the last entry, which the checkers may still need to find the end of the committed log.
-    let count = ghost.committed.partition_point(|old| old.batch.last_offset < of_running).saturating_sub(1);
-    if count < FORGET_AT_ONCE.max(ghost.committed.len() / 2) {
+    let count =
+        committed_log.committed.partition_point(|old| old.batch.last_offset < of_running).saturating_sub(1);
+    if count < FORGET_AT_ONCE.max(committed_log.committed.len() / 2) {
         return;
     }
-    ghost.committed.drop_front(count);
-    ghost.by_crc = Default::default();
-    ghost.replicas.iter_mut().for_each(|seen| seen.complete = seen.complete.saturating_sub(count));
-    let links = ghost.links.partition_point(|link| link.batch.base_offset < of_running);
-    ghost.links.drop_front(links);
+    committed_log.committed.drop_front(count);
+    committed_log.by_crc = Default::default();
+    committed_log.replicas.iter_mut().for_each(|seen| seen.complete = seen.complete.saturating_sub(count));
+    let links = committed_log.links.partition_point(|link| link.batch.base_offset < of_running);
+    committed_log.links.drop_front(links);
     life.forget_below(of_all);
 }
 
@@ -253,18 +257,18 @@ pub(in crate::observers::checkers) enum Cleaning {
 
 /// Adds a replica's newly stored batches to its logical log (the log as it would be without compaction). Returns the
 /// number of unchanged batches.
-fn append(life: &LogLife, ghost: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
-    let mut kept = ghost.replicas[index].batches.len();
+fn append(life: &LogLife, committed_log: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
+    let mut kept = committed_log.replicas[index].batches.len();
     for original in stored.iter().map(|batch| life.original(batch)) {
-        let seen = &ghost.replicas[index];
+        let seen = &committed_log.replicas[index];
         let next = seen.batches.last().map_or(seen.start, |last| last.last_offset + 1);
-        let gap = removed_elsewhere(life, ghost, next..original.base_offset, seen.batches.is_empty());
+        let gap = removed_elsewhere(life, committed_log, next..original.base_offset, seen.batches.is_empty());
         if let Some(first) = gap.first().filter(|first| first.base_offset < next) {
             let below = seen.batches.partition_point(|batch| batch.last_offset < first.base_offset);
-            ghost.replicas[index].batches.truncate(below);
+            committed_log.replicas[index].batches.truncate(below);
             kept = kept.min(below);
         }
-        ghost.replicas[index].batches.extend(gap.into_iter().chain([original]));
+        committed_log.replicas[index].batches.extend(gap.into_iter().chain([original]));
     }
     kept
 }
@@ -278,22 +282,23 @@ fn append(life: &LogLife, ghost: &mut CommittedLog, index: usize, stored: &[Batc
 /// A follower may still store diverged batches there. The caller must remove those that overlap the first batch.
 fn removed_elsewhere(
     life: &LogLife,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     gap: Range<Offset>,
     starts_log: bool,
 ) -> Vec<BatchInfo> {
     if gap.is_empty() {
         return Vec::new();
     }
-    let lowest_base = if starts_log || gap.start <= ghost.deleted { Offset::ZERO } else { gap.start };
+    let lowest_base = if starts_log || gap.start <= committed_log.deleted { Offset::ZERO } else { gap.start };
     let within = life.cleaned.range(first_at(lowest_base)..first_at(gap.end));
     let removed = within.filter(|(batch, is_whole)| **is_whole && gap.contains(&batch.last_offset));
     let mut removed: Vec<BatchInfo> = removed.map(|(batch, _)| *batch).collect();
-    let leader = ghost.current_leader().map(|index| &ghost.replicas[index].batches);
+    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index].batches);
     let is_of_leader =
         |batch: &BatchInfo| leader.is_some_and(|log| find(log, batch.base_offset) == Some(batch));
-    let is_committed =
-        |batch: &BatchInfo| ghost.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch);
+    let is_committed = |batch: &BatchInfo| {
+        committed_log.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
+    };
     if removed.windows(2).any(|pair| pair[1].base_offset <= pair[0].last_offset) {
         if removed.iter().any(is_of_leader) {
             removed.retain(is_of_leader);
@@ -326,13 +331,13 @@ fn can_become(original: &BatchInfo, stored: &BatchInfo) -> bool {
 /// Returns the number of unchanged batches, and the batches that the replica has truncated or lost.
 pub(in crate::observers::checkers) fn rebuild(
     life: &mut LogLife,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     index: usize,
     stored: &[BatchInfo],
     (start, end): (Offset, Offset),
     cleaning: Cleaning,
 ) -> (usize, Vec<BatchInfo>) {
-    let old = ghost.replicas[index].batches.clone();
+    let old = committed_log.replicas[index].batches.clone();
     let old_end = old.last().map_or(Offset::ZERO, |last| last.last_offset + 1);
     let cleaned_below = match cleaning {
         Cleaning::None => Offset::ZERO,
@@ -344,7 +349,7 @@ pub(in crate::observers::checkers) fn rebuild(
         };
         // A power failure can undo a truncation and bring back an old batch. That batch can have the same offsets and
         // leader epoch as `original`, which replaced it. Do not mistake it for a compacted version of `original`.
-        let is_back = || ghost.last_drop(batch).is_some();
+        let is_back = || committed_log.last_drop(batch).is_some();
         if can_become(original, batch) && !life.originals.contains_key(batch) && !is_back() {
             life.originals.insert(*batch, *original);
             life.cleaned.entry(*original).or_insert(false);
@@ -366,8 +371,9 @@ pub(in crate::observers::checkers) fn rebuild(
         if next < gap_end {
             let from = old.partition_point(|batch| batch.last_offset < next);
             let within = old.iter_from(from).take_while(|batch| batch.last_offset < gap_end);
-            let is_after_last =
-                |batch: &&BatchInfo| new.is_empty() || next <= ghost.deleted || batch.base_offset >= next;
+            let is_after_last = |batch: &&BatchInfo| {
+                new.is_empty() || next <= committed_log.deleted || batch.base_offset >= next
+            };
             let (mut own, lost): (Vec<&BatchInfo>, Vec<_>) =
                 within.filter(is_after_last).partition(is_removed);
             // A missing batch that compaction cannot have removed suggests a lost segment file, such as after a power
@@ -381,7 +387,7 @@ pub(in crate::observers::checkers) fn rebuild(
             removed.extend(own);
             if original.is_some() {
                 let starts_log = new.is_empty() && old_end <= next;
-                let gap = removed_elsewhere(known, ghost, next.max(old_end)..gap_end, starts_log);
+                let gap = removed_elsewhere(known, committed_log, next.max(old_end)..gap_end, starts_log);
                 extend_replacing(&mut new, &gap);
             }
         }
@@ -390,7 +396,7 @@ pub(in crate::observers::checkers) fn rebuild(
     }
     drop(last_offsets);
     life.cleaned.extend(removed.into_iter().map(|batch| (batch, true)));
-    replace(&mut ghost.replicas[index], new, start)
+    replace(&mut committed_log.replicas[index], new, start)
 }
 
 /// Appends `batches` to `log`, and removes the batches of `log` that they overlap.

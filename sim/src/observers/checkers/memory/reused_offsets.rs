@@ -47,13 +47,13 @@ impl ReusedOffsets {
     /// Returns whether a batch was written after a reuse of offsets, and was lost before any replica deleted it.
     pub(in crate::observers::checkers) fn has_lost_new_batch(
         &self,
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         batch: &BatchInfo,
     ) -> bool {
-        let was_deleted = || self.of(ghost.partition).any(|reuse| reuse.had_deleted(batch));
-        self.of(ghost.partition).any(|reuse| batch.epoch >= reuse.epoch)
-            && ghost.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
-            && ghost
+        let was_deleted = || self.of(committed_log.partition).any(|reuse| reuse.had_deleted(batch));
+        self.of(committed_log.partition).any(|reuse| batch.epoch >= reuse.epoch)
+            && committed_log.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
+            && committed_log
                 .lost
                 .iter()
                 .any(|(old, declared)| old.batch == *batch && (declared.is_none() || !was_deleted()))
@@ -64,46 +64,47 @@ impl ReusedOffsets {
         self.0.remove(&partition);
     }
 
-    /// Corrects `ghost.deleted`, which the log start offset of the replica at `index` has just raised from `before`.
-    /// The increase does not apply to the new records if the replica deleted its records before it learned of the
-    /// election. `is_new` is false if the replica already had this log start offset.
+    /// Corrects `committed_log.deleted`, which the log start offset of the replica at `index` has just raised from
+    /// `before`. The increase does not apply to the new records if the replica deleted its records before it learned of
+    /// the election. `is_new` is false if the replica already had this log start offset.
     pub(super) fn on_deletion(
         &mut self,
-        ghost: &mut CommittedLog,
+        committed_log: &mut CommittedLog,
         index: usize,
         before: Offset,
         is_new: bool,
     ) {
-        let (epoch, raised) = (ghost.replicas[index].leader_epoch, ghost.deleted);
-        for reuse in self.0.get_mut(&ghost.partition).into_iter().flatten() {
+        let (epoch, raised) = (committed_log.replicas[index].leader_epoch, committed_log.deleted);
+        for reuse in self.0.get_mut(&committed_log.partition).into_iter().flatten() {
             if epoch < reuse.epoch || !is_new && raised <= reuse.offsets.end {
                 reuse.offsets.end = reuse.offsets.end.max(raised);
-                ghost.deleted = ghost.deleted.min(before.max(reuse.offsets.start));
+                committed_log.deleted = committed_log.deleted.min(before.max(reuse.offsets.start));
             }
         }
     }
 
-    /// Lowers `ghost.deleted` if the new leader, the replica at `index`, reuses deleted offsets and the settings allow
-    /// it to lack records.
-    pub(super) fn on_election(&mut self, ghost: &mut CommittedLog, index: usize, at: Time) {
-        let leader = &ghost.replicas[index];
-        if ghost.deletion == Deletion::Begun || ghost.declared().is_none() {
+    /// Lowers `committed_log.deleted` if the new leader, the replica at `index`, reuses deleted offsets and the
+    /// settings allow it to lack records.
+    pub(super) fn on_election(&mut self, committed_log: &mut CommittedLog, index: usize, at: Time) {
+        let leader = &committed_log.replicas[index];
+        if committed_log.deletion == Deletion::Begun || committed_log.declared().is_none() {
             return;
         }
-        let first = ghost.committed.partition_point(|old| old.batch.last_offset < leader.start);
+        let first = committed_log.committed.partition_point(|old| old.batch.last_offset < leader.start);
         let is_lacked = |batch: &BatchInfo| find(&leader.batches, batch.base_offset) != Some(batch);
-        let lacked = ghost.committed.iter_from(first).map(|old| old.batch).find(is_lacked);
+        let lacked = committed_log.committed.iter_from(first).map(|old| old.batch).find(is_lacked);
         let from = lacked.map_or(leader.end, |batch| batch.base_offset.min(leader.end)).max(leader.start);
-        let reuse = Reuse { leader: leader.node, epoch: leader.leader_epoch, offsets: from..ghost.deleted };
-        self.0.entry(ghost.partition).or_default().push(reuse);
-        if from >= ghost.deleted {
+        let reuse =
+            Reuse { leader: leader.node, epoch: leader.leader_epoch, offsets: from..committed_log.deleted };
+        self.0.entry(committed_log.partition).or_default().push(reuse);
+        if from >= committed_log.deleted {
             return;
         }
-        ghost.deleted = from;
-        for seen in &ghost.replicas {
-            ghost.matched.cut(seen.node, from);
-            ghost.weakly_matched.cut(seen.node, from);
+        committed_log.deleted = from;
+        for seen in &committed_log.replicas {
+            committed_log.matched.cut(seen.node, from);
+            committed_log.weakly_matched.cut(seen.node, from);
         }
-        ghost.follow(index, ghost.common_prefix(index), ghost.declared(), at);
+        committed_log.follow(index, committed_log.common_prefix(index), committed_log.declared(), at);
     }
 }

@@ -564,16 +564,17 @@ pub(in crate::observers::checkers) fn written(
     history: &History,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
 ) -> Written {
-    let own = history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name()));
-    own.filter_map(|ghost| {
-        let leader = &ghost.replicas[ghost.current_leader()?];
-        let mut log = on_disk(leader.node, ghost.partition);
+    let own =
+        history.committed_logs().filter(|committed_log| !is_internal(committed_log.partition.topic.name()));
+    own.filter_map(|committed_log| {
+        let leader = &committed_log.replicas[committed_log.current_leader()?];
+        let mut log = on_disk(leader.node, committed_log.partition);
         log.retain(|batch| {
             batch.header.attributes & CONTROL == 0 || batch.header.base_offset < leader.high_watermark
         });
         let decided = decided(&log);
         let with_end = |batch: RecordBatch| decided.get(&batch.header.base_offset).map(|end| (batch, *end));
-        Some((ghost.partition, log.into_iter().filter_map(with_end).collect()))
+        Some((committed_log.partition, log.into_iter().filter_map(with_end).collect()))
     })
     .collect()
 }

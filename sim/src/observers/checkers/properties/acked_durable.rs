@@ -42,26 +42,28 @@ pub(in crate::observers::checkers) fn on_delivery(
     let Some(offset) = base_offset else {
         return check_ack_without_offset(*send, *partition, *broker, history, context);
     };
-    let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
+    let (Some(committed_log), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else {
+        return;
+    };
     if entry.acks != Acks::All
-        || ghost.committed_at(*offset).is_some()
-        || ghost.committed_with(*offset).is_some()
-        || ghost.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
-        || ghost.deleted > *offset
+        || committed_log.committed_at(*offset).is_some()
+        || committed_log.committed_with(*offset).is_some()
+        || committed_log.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
+        || committed_log.deleted > *offset
         // An `acks=all` acknowledgement is also valid if the acknowledging broker's high watermark is above the
         // record's offset. This case is needed after an unclean leader election, when the checkers' own list of
         // committed records may be incomplete.
-        || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
+        || committed_log.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
         // Do not report an acknowledgement from a leader that an unclean election has replaced, if that broker has
         // since truncated the record or deleted its replica.
-        || ghost.replica_of(*broker).map(|seen| seen.node).or_else(|| context.nodes.broker_node(*broker)).is_some_and(
-            |node| ghost.has_dropped_as_deposed_leader(node, *offset),
+        || committed_log.replica_of(*broker).map(|seen| seen.node).or_else(|| context.nodes.broker_node(*broker)).is_some_and(
+            |node| committed_log.has_dropped_as_deposed_leader(node, *offset),
         )
     {
         return;
     }
     let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
-    context.find(&INFO, ghost, *offset, || {
+    context.find(&INFO, committed_log, *offset, || {
         vec![format!(
             "{partition}: {producer} got an ack for {name} at offset {offset}, but no leader's high \
                  watermark has passed that offset."
@@ -79,14 +81,16 @@ fn check_ack_without_offset(
     history: &History,
     context: &mut Context<'_>,
 ) {
-    let (Some(ghost), Some(entry)) = (history.get(partition), context.ledger.get(send)) else { return };
+    let (Some(committed_log), Some(entry)) = (history.get(partition), context.ledger.get(send)) else {
+        return;
+    };
     let omits = |node| context.nodes.slot(node).era.rules.forgotten_batch.omits_offsets();
     let may_be_duplicate = || {
         context.ledger.is_idempotent(entry.producer) && context.nodes.broker_node(broker).is_some_and(omits)
     };
     if entry.acks == Acks::All && !may_be_duplicate() {
         let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
-        context.find(&INFO, ghost, Offset::NONE, || {
+        context.find(&INFO, committed_log, Offset::NONE, || {
             vec![format!(
                 "{partition}: {producer} reports {name} as written, but no broker has returned an offset for it."
             )]
@@ -97,42 +101,48 @@ fn check_ack_without_offset(
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if !change.cut {
         return;
     }
-    let mine = ghost.drops.iter().rev().take_while(|drop| drop.node == change.node && drop.at == context.at);
+    let mine =
+        committed_log.drops.iter().rev().take_while(|drop| drop.node == change.node && drop.at == context.at);
     // A replica may drop records that an operator has deleted, so those do not count as lost.
-    let mine = mine.filter(|drop| drop.batch.last_offset >= ghost.deleted);
+    let mine = mine.filter(|drop| drop.batch.last_offset >= committed_log.deleted);
     let dropped: Vec<_> = mine.map(|drop| drop.batch).collect();
     for batch in dropped.into_iter().rev() {
         let holds = |batches: &Log| find(batches, batch.base_offset) == Some(&batch);
         let anywhere = || {
-            ghost
+            committed_log
                 .replicas
                 .iter()
                 .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some())
         };
-        let Some(send) = context.ledger.send_of(ghost.partition, &batch) else { continue };
+        let Some(send) = context.ledger.send_of(committed_log.partition, &batch) else { continue };
         // A replica has dropped this batch. Only the loss of the copy that was acknowledged to the producer is a
         // violation, so skip any other copy. A producer retry can create a copy with the same offset and bytes but a
         // different leader epoch.
         if !send.became(&batch) {
             continue;
         }
-        let declared =
-            ghost.lost.iter().rev().find(|(old, _)| old.batch == batch).and_then(|(_, declared)| *declared);
-        if send.acks != Acks::All || anywhere() || declared.or_else(|| ghost.excuse(&batch)).is_some() {
+        let declared = committed_log
+            .lost
+            .iter()
+            .rev()
+            .find(|(old, _)| old.batch == batch)
+            .and_then(|(_, declared)| *declared);
+        if send.acks != Acks::All || anywhere() || declared.or_else(|| committed_log.excuse(&batch)).is_some()
+        {
             continue;
         }
         let Outcome::Acked(at, _) = send.outcome else { continue };
-        let record = context.ledger.name(ghost.partition, &batch);
-        let drop = ghost.last_drop(&batch).expect("the batch was just dropped");
+        let record = context.ledger.name(committed_log.partition, &batch);
+        let drop = committed_log.last_drop(&batch).expect("the batch was just dropped");
         let (broker, cause) = (context.nodes.name(drop.node).to_owned(), drop.why.clone());
-        let (partition, offset) = (ghost.partition, batch.base_offset);
-        context.find(&INFO, ghost, batch.base_offset, || {
+        let (partition, offset) = (committed_log.partition, batch.base_offset);
+        context.find(&INFO, committed_log, batch.base_offset, || {
             vec![format!(
                 "{record} ({partition} offset {offset}) was acked at {time} ms with acks=all, but {broker} \
                  dropped the record's last copy due to {cause}.",
@@ -145,7 +155,9 @@ pub(in crate::observers::checkers) fn on_change(
 pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, _) in audit.lost() {
         let Fate::Lost { declared: None, how: cause } = &record.fate else { continue };
-        let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
+        let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
+            continue;
+        };
         let record_name = &record.name;
         let line = match record.acks {
             Acks::All => format!("{record_name} was acked with acks=all, but the record is lost: {cause}."),
@@ -155,6 +167,6 @@ pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, c
                 format!("{record_name} was committed, but the record is lost: {cause}.")
             }
         };
-        context.find(&INFO, ghost, batch.base_offset, || vec![line]);
+        context.find(&INFO, committed_log, batch.base_offset, || vec![line]);
     }
 }

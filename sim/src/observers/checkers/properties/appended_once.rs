@@ -36,10 +36,10 @@ const LOOKBACK: usize = 8;
 
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let seen = &ghost.replicas[change.index];
+    let seen = &committed_log.replicas[change.index];
     if change.cut || seen.role != Role::Leader {
         return;
     }
@@ -48,10 +48,10 @@ pub(in crate::observers::checkers) fn on_change(
         let near = (index.saturating_sub(LOOKBACK)..index).rev().filter_map(|other| seen.batches.get(other));
         let Some(first) = near.into_iter().find(|other| is_same(other, batch)).copied() else { continue };
         let batch = *batch;
-        let Some((appended, sent)) = problem(&batch, &seen.batches, ghost, context) else { continue };
-        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
+        let Some((appended, sent)) = problem(&batch, &seen.batches, committed_log, context) else { continue };
+        let (partition, broker) = (committed_log.partition, context.nodes.name(change.node).to_owned());
         let (first_offset, second_offset) = (first.base_offset, batch.base_offset);
-        context.find(&INFO, ghost, batch.base_offset, || {
+        context.find(&INFO, committed_log, batch.base_offset, || {
             vec![format!(
                 "{partition}, {broker}: the log has the same batch at offsets {first_offset} and \
                  {second_offset}. The batch was appended {appended} times, but the producer sent it only \
@@ -71,30 +71,30 @@ fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
 pub(in crate::observers::checkers) fn problem(
     batch: &BatchInfo,
     log: &Log,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, usize)> {
-    if let Some(attempts) = context.ledger.attempts(ghost.partition, batch) {
+    if let Some(attempts) = context.ledger.attempts(committed_log.partition, batch) {
         let recent =
             log.iter().rev().take(LOOKBACK * LOOKBACK).take_while(|other| other.base_offset >= attempts.from);
         let appended = recent.filter(|other| is_same(other, batch)).count();
         return (appended > attempts.sent).then_some((appended, attempts.sent));
     }
-    let sent = times_sent(batch, ghost, context)?;
+    let sent = times_sent(batch, committed_log, context)?;
     let appended = log.iter().filter(|other| is_same(other, batch)).count();
     (appended > sent).then_some((appended, sent))
 }
 
 /// Returns how many times a producer has sent a batch, including retries. A producer knows that number only while it is
 /// still waiting for the batch to be acknowledged or to fail. Returns `None` if the number cannot be determined.
-fn times_sent(batch: &BatchInfo, ghost: &CommittedLog, context: &Context<'_>) -> Option<usize> {
+fn times_sent(batch: &BatchInfo, committed_log: &CommittedLog, context: &Context<'_>) -> Option<usize> {
     let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
     let producers = running.filter_map(|slot| match &*slot.process {
         Process::Producer(producer) => Some(producer),
         _ => None,
     });
     let mut sent = None;
-    for (waits, times) in producers.flat_map(|producer| producer.unfinished(ghost.partition)) {
+    for (waits, times) in producers.flat_map(|producer| producer.unfinished(committed_log.partition)) {
         let is_it = |entry: &BatchInfo| is_same(entry, batch);
         let alike =
             waits.records.entries().iter().map(|entry| BatchInfo::of(&entry.header)).filter(is_it).count();

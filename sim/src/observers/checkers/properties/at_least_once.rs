@@ -84,7 +84,7 @@ impl AtLeastOnce {
             Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
             Delivery::Worked(RecordRange { partition, from, to }) => (*partition, from.0..to.0),
             Delivery::PositionReset { partition, from: Some(from), to }
-                if history.get(*partition).is_some_and(|ghost| *from < ghost.deleted) =>
+                if history.get(*partition).is_some_and(|committed_log| *from < committed_log.deleted) =>
             {
                 (*partition, from.0..to.0)
             }
@@ -227,7 +227,8 @@ impl AtLeastOnce {
     fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
         let (group, partition) = key;
         let committed = groups.get(group).and_then(|seen| seen.committed.get(partition));
-        let (Some((committed, _)), Some(ghost)) = (committed.copied(), history.get(*partition)) else {
+        let (Some((committed, _)), Some(committed_log)) = (committed.copied(), history.get(*partition))
+        else {
             return;
         };
         if let Some(polled_to) = self.recreated.get(partition) {
@@ -241,7 +242,11 @@ impl AtLeastOnce {
         }
         self.excuse_skipped_records(key, context.nodes);
         self.forget_dropped_records(key, context.nodes);
-        let start = ghost.replicas.iter().map(|replica| replica.start.0).fold(ghost.deleted.0, i64::max);
+        let start = committed_log
+            .replicas
+            .iter()
+            .map(|replica| replica.start.0)
+            .fold(committed_log.deleted.0, i64::max);
         let mut open = self.done.get(key).map(|done| done.gaps(start, committed.0)).unwrap_or_default();
         for (of, held) in self.in_progress.values().flatten() {
             if of == key {
@@ -258,7 +263,7 @@ impl AtLeastOnce {
                 "group {group} has committed offset {committed} of {partition}, but no member has \
                  processed {unprocessed_offsets}, and no member will."
             );
-            context.find(&INFO, ghost, Offset(start), || vec![line]);
+            context.find(&INFO, committed_log, Offset(start), || vec![line]);
             // Mark the offsets that the consumer group skipped as processed, so that the skip is reported as a
             // violation only once.
             Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(gap);

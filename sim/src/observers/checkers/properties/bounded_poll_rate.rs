@@ -75,12 +75,12 @@ impl BoundedPollRate {
         if !counted.add(turns, context.at) {
             return;
         }
-        let Some(ghost) = offsets_partition(history, context.nodes, member.membership.group()) else {
+        let Some(committed_log) = offsets_partition(history, context.nodes, member.membership.group()) else {
             return;
         };
         let (count, elapsed) = (counted.count, context.at.since(counted.since).millis());
         let (consumer_name, polls) = (slot.name.clone(), member.application.polls);
-        context.find(&INFO, ghost, Offset(i64::from(node.0)), || {
+        context.find(&INFO, committed_log, Offset(i64::from(node.0)), || {
             vec![
                 format!(
                     "{consumer_name}: the loop inside `poll` has run {count} times in {elapsed} ms without \

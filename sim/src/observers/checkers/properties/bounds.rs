@@ -23,14 +23,15 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     let Some(bounds_violation) = problem(view) else { return };
     let (offset, broker) =
-        (ghost.replicas[change.index].high_watermark, context.nodes.name(change.node).to_owned());
-    let partition = ghost.partition;
-    context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {bounds_violation}.")]);
+        (committed_log.replicas[change.index].high_watermark, context.nodes.name(change.node).to_owned());
+    let partition = committed_log.partition;
+    context
+        .find(&INFO, committed_log, offset, || vec![format!("{partition}, {broker}: {bounds_violation}.")]);
 }
 
 /// Checks that a replica has `log start offset <= high watermark <= log end offset` and `recovery point <= log end

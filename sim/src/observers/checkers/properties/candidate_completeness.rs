@@ -30,40 +30,40 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The maximum number of missing records that a report names.
 const MOST_NAMED: usize = 4;
 
-pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    for index in 0..ghost.replicas.len() {
-        check(index, ghost, context);
+pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
+    for index in 0..committed_log.replicas.len() {
+        check(index, committed_log, context);
     }
 }
 
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    if change.committed_from < ghost.committed.len() {
-        on_state(ghost, context);
+    if change.committed_from < committed_log.committed.len() {
+        on_state(committed_log, context);
     } else if change.cut
         || change.role_changed
-        || ghost.replicas[change.index].complete < ghost.committed.len()
+        || committed_log.replicas[change.index].complete < committed_log.committed.len()
     {
-        check(change.index, ghost, context);
+        check(change.index, committed_log, context);
     }
 }
 
-fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    if !is_candidate(ghost, index) {
+fn check(index: usize, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
+    if !is_candidate(committed_log, index) {
         return;
     }
-    let Some(missing) = ghost.first_missing(index) else { return };
-    let Some(lost) = ghost.first_unexcused(index, missing).cloned() else { return };
-    let all = ghost.missing(index, MOST_NAMED + 1);
-    let seen = &ghost.replicas[index];
+    let Some(missing) = committed_log.first_missing(index) else { return };
+    let Some(lost) = committed_log.first_unexcused(index, missing).cloned() else { return };
+    let all = committed_log.missing(index, MOST_NAMED + 1);
+    let seen = &committed_log.replicas[index];
     let name = context.nodes.name(seen.node).to_owned();
     let report = || {
         let named = &all[..all.len().min(MOST_NAMED)];
-        let promise = |one: &Committed| context.ledger.promise(ghost, one, context.nodes);
+        let promise = |one: &Committed| context.ledger.promise(committed_log, one, context.nodes);
         let mut promised = named.iter().map(promise).collect::<Vec<_>>().join("; ");
         if all.len() > MOST_NAMED {
             promised += "; more records are also affected";
@@ -73,9 +73,9 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
         let mut fates: Vec<(Option<_>, Vec<String>)> = Vec::new();
         for one in named {
             let dropped = |drop: &&Drop| drop.batch == one.batch && drop.node == seen.node;
-            let drop = ghost.drops.iter().rev().find(dropped);
+            let drop = committed_log.drops.iter().rev().find(dropped);
             let fate = drop.map(|drop| (drop.at.millis().to_string(), drop.why.to_string()));
-            let record = context.ledger.name(ghost.partition, &one.batch);
+            let record = context.ledger.name(committed_log.partition, &one.batch);
             match fates.iter_mut().find(|(known, _)| *known == fate) {
                 Some((_, records)) => records.push(record),
                 None => fates.push((fate, vec![record])),
@@ -104,12 +104,12 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
         )]
     };
     let lines = report();
-    context.find(&INFO, ghost, lost.batch.base_offset, || lines);
+    context.find(&INFO, committed_log, lost.batch.base_offset, || lines);
 }
 
 /// Returns whether the controller may choose this replica in a clean election.
-pub(in crate::observers::checkers) fn is_candidate(ghost: &CommittedLog, index: usize) -> bool {
-    let seen = &ghost.replicas[index];
-    let fenced = seen.role == Role::Idle && ghost.lossy.contains(&seen.node);
-    seen.alive && !fenced && ghost.in_controller_isr(seen) && !ghost.is_leaving(seen)
+pub(in crate::observers::checkers) fn is_candidate(committed_log: &CommittedLog, index: usize) -> bool {
+    let seen = &committed_log.replicas[index];
+    let fenced = seen.role == Role::Idle && committed_log.lossy.contains(&seen.node);
+    seen.alive && !fenced && committed_log.in_controller_isr(seen) && !committed_log.is_leaving(seen)
 }

@@ -53,13 +53,13 @@ pub(in crate::observers::checkers) fn on_delivery(
         if !is_by_non_owner(seen, *partition, appended_at, &committer) {
             continue;
         }
-        let Some(ghost) = history.get(*partition) else { continue };
+        let Some(committed_log) = history.get(*partition) else { continue };
         let (consumer_name, group_name, generation) = (nodes.name(node), &group.name, seen.generation);
         let line = format!(
             "{consumer_name} committed offset {offset} of {partition}, but does not own the partition in \
              generation {generation} of group {group_name}."
         );
-        context.find(&INFO, ghost, *offset, || vec![line]);
+        context.find(&INFO, committed_log, *offset, || vec![line]);
     }
 }
 

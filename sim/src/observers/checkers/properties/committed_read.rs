@@ -62,7 +62,7 @@ pub(in crate::observers::checkers) fn on_read<'a>(
     context: &mut Context<'_>,
 ) {
     let ledger = context.ledger;
-    let Some(ghost) = history.get(partition) else { return };
+    let Some(committed_log) = history.get(partition) else { return };
     for batch in batches {
         let Some(send) = unwanted(partition, batch, ledger) else { continue };
         let transaction_outcome =
@@ -73,7 +73,7 @@ pub(in crate::observers::checkers) fn on_read<'a>(
              {transaction_outcome}.",
             record = send.name()
         );
-        context.find(&INFO, ghost, offset, || vec![line]);
+        context.find(&INFO, committed_log, offset, || vec![line]);
     }
 }
 

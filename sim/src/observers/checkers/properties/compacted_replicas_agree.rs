@@ -45,25 +45,26 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::observers::checkers) type OpenTransaction<'a> = &'a dyn Fn(NodeId, i64) -> Option<Offset>;
 
 /// Returns why the replicas of a partition may differ without violating the property, or `None` if they must agree.
-pub(in crate::observers::checkers) fn exception(ghost: &CommittedLog) -> Option<&'static str> {
-    if !ghost.lost.is_empty() {
+pub(in crate::observers::checkers) fn exception(committed_log: &CommittedLog) -> Option<&'static str> {
+    if !committed_log.lost.is_empty() {
         Some("committed records were lost")
-    } else if ghost.unclean.is_some() {
+    } else if committed_log.unclean.is_some() {
         Some("there was an unclean leader election")
     } else {
-        (!ghost.damaged.is_empty()).then_some("a replica's disk was damaged")
+        (!committed_log.damaged.is_empty()).then_some("a replica's disk was damaged")
     }
 }
 
 /// Compares the current leader with each of its in-sync followers. Returns whether any follower was compared.
 pub(in crate::observers::checkers) fn check(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     life: &LogLife,
     open_transaction: OpenTransaction<'_>,
     context: &mut Context<'_>,
 ) -> bool {
-    let is_excused = exception(ghost).is_some();
-    let Some(leader) = ghost.current_leader().filter(|_| !is_excused).map(|index| &ghost.replicas[index])
+    let is_excused = exception(committed_log).is_some();
+    let Some(leader) =
+        committed_log.current_leader().filter(|_| !is_excused).map(|index| &committed_log.replicas[index])
     else {
         return false;
     };
@@ -71,11 +72,11 @@ pub(in crate::observers::checkers) fn check(
     let is_in_sync = |seen: &&Seen| {
         seen.alive
             && (seen.role, seen.leader_epoch) == (Role::Follower(leader.broker), leader.leader_epoch)
-            && (leader.isr.contains(&seen.broker) || ghost.in_controller_isr(seen))
+            && (leader.isr.contains(&seen.broker) || committed_log.in_controller_isr(seen))
             && seen.end >= end
     };
-    for follower in ghost.replicas.iter().filter(is_in_sync) {
-        let start = ghost.deleted.max(leader.start).max(follower.start);
+    for follower in committed_log.replicas.iter().filter(is_in_sync) {
+        let start = committed_log.deleted.max(leader.start).max(follower.start);
         // Skip a follower whose log differs from the leader's for a reason other than compaction. The `log-matching`
         // checker reports that difference.
         if first_disagreement(&leader.batches, &follower.batches, start, end).is_some() {
@@ -83,7 +84,7 @@ pub(in crate::observers::checkers) fn check(
         }
         let replica = |seen| Replica::of(seen, life, start, end);
         let (Some(one), Some(other)) = (replica(leader), replica(follower)) else { continue };
-        let pair = Pair { ghost, life, start, end, open_transaction };
+        let pair = Pair { committed_log, life, start, end, open_transaction };
         let differ = pair.compare_transactions(&one, &other, context)
             | pair.compare_transactions(&other, &one, context);
         if !differ {
@@ -118,7 +119,7 @@ impl<'a> Replica<'a> {
 
 /// The state needed to compare two replicas of a partition in the offset range `start..end`.
 struct Pair<'a> {
-    ghost: &'a CommittedLog,
+    committed_log: &'a CommittedLog,
     life: &'a LogLife,
     start: Offset,
     end: Offset,
@@ -148,7 +149,7 @@ impl Pair<'_> {
             if held.ended_by.is_some_and(|(_, own)| own == marker) || other.log.iter().any(is_same) {
                 continue;
             }
-            let record = context.ledger.name(self.ghost.partition, &held.original);
+            let record = context.ledger.name(self.committed_log.partition, &held.original);
             let is_open = (self.open_transaction)(one.seen.node, producer).is_some_and(|open| open <= first);
             let has_records = !held.content.records.is_empty();
             let (form, effect_on_consumers) = match (held.ended_by, marker) {
@@ -264,11 +265,11 @@ impl Pair<'_> {
         context: &mut Context<'_>,
     ) {
         let [broker, other_broker] = replicas.map(|replica| context.nodes.name(replica.seen.node));
-        let partition = self.ghost.partition;
+        let partition = self.committed_log.partition;
         let line = format!(
             "{partition}: the in-sync replicas on {broker} and {other_broker} differ ({kind_of_difference}): \
              {difference}."
         );
-        context.find(&INFO, self.ghost, offset, || vec![line]);
+        context.find(&INFO, self.committed_log, offset, || vec![line]);
     }
 }

@@ -81,11 +81,11 @@ impl Outcome {
 /// Checks that one compaction of a replica's log was correct, and returns the records that it removed.
 pub(in crate::observers::checkers) fn on_cleaning(
     cleaning: &Cleaning<'_>,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     life: &LogLife,
     context: &mut Context<'_>,
 ) -> Option<Outcome> {
-    let (seen, stored) = (ghost.replica(cleaning.node)?, &life.stored.get(&cleaning.node)?.batches);
+    let (seen, stored) = (committed_log.replica(cleaning.node)?, &life.stored.get(&cleaning.node)?.batches);
     // Check a log with transactional batches even if compaction changed no batch, because the log cleaner still writes
     // a new transaction index.
     let is_unchanged = cleaning.before.iter().all(|batch| find(stored, batch.base_offset) == Some(batch));
@@ -103,7 +103,7 @@ pub(in crate::observers::checkers) fn on_cleaning(
         known_end.map_or(seen.end, |batch| batch.last_offset + 1),
     )?;
     let after = life.contents_of(stored, seen.start, seen.end)?;
-    let mut check = Check::new(cleaning, &before, &after, ghost, life);
+    let mut check = Check::new(cleaning, &before, &after, committed_log, life);
     // Skip the batches that the replica has since truncated or lost, because other checkers cover those. Such batches
     // are missing from `seen.batches`, which is the replica's log as it would be without compaction.
     for held in
@@ -126,7 +126,7 @@ pub(in crate::observers::checkers) fn on_cleaning(
 /// The state for comparing a replica's log before and after one compaction.
 struct Check<'a> {
     cleaning: &'a Cleaning<'a>,
-    ghost: &'a CommittedLog,
+    committed_log: &'a CommittedLog,
     life: &'a LogLife,
     after: &'a [Held<'a>],
     /// For each key, the offsets and batches of its records before the compaction. Aborted records are left out.
@@ -145,7 +145,7 @@ impl<'a> Check<'a> {
         cleaning: &'a Cleaning<'a>,
         before: &'a [Held<'a>],
         after: &'a [Held<'a>],
-        ghost: &'a CommittedLog,
+        committed_log: &'a CommittedLog,
         life: &'a LogLife,
     ) -> Check<'a> {
         let (mut occurrences, mut first_values) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
@@ -162,7 +162,7 @@ impl<'a> Check<'a> {
         let open = open.map(|held| held.original).collect();
         Check {
             cleaning,
-            ghost,
+            committed_log,
             life,
             after,
             occurrences,
@@ -174,9 +174,9 @@ impl<'a> Check<'a> {
     }
 
     fn report(&self, offset: Offset, what: &str, context: &mut Context<'_>) {
-        let (partition, broker) = (self.ghost.partition, context.nodes.name(self.cleaning.node));
+        let (partition, broker) = (self.committed_log.partition, context.nodes.name(self.cleaning.node));
         let line = format!("{partition}, offset {offset}: the cleaner of {broker} {what}.");
-        context.find(&INFO, self.ghost, offset, || vec![line]);
+        context.find(&INFO, self.committed_log, offset, || vec![line]);
     }
 
     /// Compares a batch from before the compaction with what the log cleaner has kept of it.
@@ -203,9 +203,9 @@ impl<'a> Check<'a> {
                     RemovalCause::ReplacedBy(later) | RemovalCause::AbortedBy(later) => later,
                     _ => entry.offset,
                 };
-                let committed = self.ghost.committed_at(held.original.base_offset);
+                let committed = self.committed_log.committed_at(held.original.base_offset);
                 let was_committed = committed.is_some_and(|old| old.batch == held.original)
-                    && last_involved < self.ghost.committed_end();
+                    && last_involved < self.committed_log.committed_end();
                 let removal = Removal { at: context.at, node: self.cleaning.node, cause, was_committed };
                 self.outcome.removed.push(((entry.offset, held.original.crc), removal));
             }
@@ -245,7 +245,7 @@ impl<'a> Check<'a> {
         if let Some(left) =
             since_marker.find(|other| other.is_in_transaction() && !other.content.records.is_empty())
         {
-            let record = context.ledger.name(self.ghost.partition, &left.original);
+            let record = context.ledger.name(self.committed_log.partition, &left.original);
             self.report(offset, &format!("{marker}, but kept {record} of that transaction"), context);
         } else if !self.has_expired(held, context) {
             self.report(offset, &format!("{marker} before delete.retention.ms had passed"), context);
@@ -264,7 +264,7 @@ impl<'a> Check<'a> {
         if let Some(&later) = occurrences.get(occurrences.partition_point(|(other, _)| *other <= offset)) {
             // The log cleaner reads no key in the active segment or in an open transaction. If the later record is
             // there, or is not committed, a tombstone whose time has passed counts as expired and not as replaced.
-            let is_committed = was_committed(&later.1, self.ghost);
+            let is_committed = was_committed(&later.1, self.committed_log);
             let is_settled = is_committed && later.0 < self.first_unread && !self.open.contains(&later.1);
             if is_settled
                 || !(entry.is_tombstone && earlier_value.is_none() && self.has_expired(held, context))
@@ -306,40 +306,49 @@ impl<'a> Check<'a> {
         // Without a delete horizon, the log cleaner measures a batch's age from the modification times of segment
         // files. The checker uses an upper bound for that age: the time since the batch's `send()` call. A transaction
         // marker has no `send()` call, so the call of an earlier batch is used for it.
-        let Some(log) = self.ghost.replica(self.cleaning.node).map(|seen| &seen.batches) else { return true };
+        let Some(log) = self.committed_log.replica(self.cleaning.node).map(|seen| &seen.batches) else {
+            return true;
+        };
         let end = log.partition_point(|batch| batch.base_offset <= held.original.base_offset);
         let mut earlier = (0..end).rev().take(MOST_SEARCHED).filter_map(|index| log.get(index));
-        earlier.find_map(|batch| context.ledger.send_of(self.ghost.partition, batch)).is_none_or(|send| {
-            clock.millis_between(send.at, context.at) >= self.cleaning.delete_retention.millis() as i64
-        })
+        earlier.find_map(|batch| context.ledger.send_of(self.committed_log.partition, batch)).is_none_or(
+            |send| {
+                clock.millis_between(send.at, context.at) >= self.cleaning.delete_retention.millis() as i64
+            },
+        )
     }
 }
 
-fn was_committed(batch: &BatchInfo, ghost: &CommittedLog) -> bool {
-    batch.last_offset < ghost.deleted
-        || ghost.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
-        || ghost.lost.iter().any(|(old, _)| old.batch == *batch)
+fn was_committed(batch: &BatchInfo, committed_log: &CommittedLog) -> bool {
+    batch.last_offset < committed_log.deleted
+        || committed_log.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
+        || committed_log.lost.iter().any(|(old, _)| old.batch == *batch)
 }
 
 /// Reports a violation for each key that has lost its committed value on a replica in two steps. First, the log cleaner
 /// removed the value because a later, uncommitted record had the same key. Then the replica truncated that later
 /// record.
 pub(in crate::observers::checkers) fn on_truncation(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     life: &mut LogLife,
     context: &mut Context<'_>,
 ) {
     for risk in std::mem::take(&mut life.at_risk) {
         let AtRisk { node, removed: (offset, batch), later: (later_offset, later), .. } = risk;
-        let Some(seen) = ghost.replica(node).filter(|_| !was_committed(&later, ghost)) else { continue };
+        let Some(seen) = committed_log.replica(node).filter(|_| !was_committed(&later, committed_log)) else {
+            continue;
+        };
         let holds = |batch: &BatchInfo| find(&seen.batches, batch.base_offset) == Some(batch);
         if holds(&later) {
             life.at_risk.push(risk);
-        } else if holds(&batch) && batch.last_offset >= ghost.deleted && was_committed(&batch, ghost) {
+        } else if holds(&batch)
+            && batch.last_offset >= committed_log.deleted
+            && was_committed(&batch, committed_log)
+        {
             // The log cleaner removed a key's committed value. That is not a violation if another committed record has
             // since replaced the value. The replica must fetch that record before it rejoins the ISR.
             if let Some(successor) =
-                life.successor((offset, &batch), ghost.committed.iter().map(|old| old.batch))
+                life.successor((offset, &batch), committed_log.committed.iter().map(|old| old.batch))
             {
                 if let Some(removal) = life.compacted.get_mut(&(offset, batch.crc)) {
                     removal.cause = RemovalCause::ReplacedBy(successor);
@@ -349,11 +358,11 @@ pub(in crate::observers::checkers) fn on_truncation(
             let line = format!(
                 "{}, offset {offset}: the cleaner of {} removed the latest committed value of key {}, because the \
                  uncommitted record at offset {later_offset} had the same key. The broker has now truncated that record.",
-                ghost.partition,
+                committed_log.partition,
                 context.nodes.name(node),
                 key_name(&risk.key)
             );
-            context.find(&INFO, ghost, offset, || vec![line]);
+            context.find(&INFO, committed_log, offset, || vec![line]);
             if let Some(removal) = life.compacted.get_mut(&(offset, batch.crc)) {
                 removal.cause = RemovalCause::LatestValue;
             }

@@ -25,24 +25,24 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let seen = &ghost.replicas[change.index];
+    let seen = &committed_log.replicas[change.index];
     if seen.role != Role::Leader {
         return;
     }
     let broker = context.nodes.broker(change.node);
-    if !broker.is_some_and(|broker| broker.has_completable_produce(ghost.partition)) {
+    if !broker.is_some_and(|broker| broker.has_completable_produce(committed_log.partition)) {
         return;
     }
     let leader = context.nodes.name(change.node).to_owned();
     let high_watermark = seen.high_watermark;
-    context.find(&INFO, ghost, high_watermark, || {
+    context.find(&INFO, committed_log, high_watermark, || {
         vec![format!(
             "{partition}: a produce request still waits on {leader}, although the high watermark \
              ({high_watermark}) has passed its records.",
-            partition = ghost.partition
+            partition = committed_log.partition
         )]
     });
 }

@@ -27,18 +27,18 @@ pub(in crate::observers::checkers) fn on_delivery(
     context: &mut Context<'_>,
 ) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
-    let Some(ghost) = history.get(*partition) else { return };
-    if ghost.lost.is_empty() {
+    let Some(committed_log) = history.get(*partition) else { return };
+    if committed_log.lost.is_empty() {
         return;
     }
     for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
-        let gone = ghost.lost.iter().find(|(old, declared)| {
+        let gone = committed_log.lost.iter().find(|(old, declared)| {
             declared.is_none()
                 && old.batch.base_offset == batch.header.base_offset
                 && old.batch.crc == batch.header.crc
         });
         if let Some((old, _)) = gone {
-            report(old, ghost, context);
+            report(old, committed_log, context);
         }
     }
 }
@@ -48,21 +48,21 @@ pub(in crate::observers::checkers) fn on_delivery(
 #[inline]
 pub(in crate::observers::checkers) fn on_leader_without(
     missing: &[Committed],
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    for lost in missing.iter().filter(|lost| ghost.was_read(&lost.batch)) {
-        report(lost, ghost, context);
+    for lost in missing.iter().filter(|lost| committed_log.was_read(&lost.batch)) {
+        report(lost, committed_log, context);
     }
 }
 
-fn report(lost: &Committed, ghost: &CommittedLog, context: &mut Context<'_>) {
-    let name = match context.ledger.send_of(ghost.partition, &lost.batch) {
-        Some(_) => context.ledger.name(ghost.partition, &lost.batch),
+fn report(lost: &Committed, committed_log: &CommittedLog, context: &mut Context<'_>) {
+    let name = match context.ledger.send_of(committed_log.partition, &lost.batch) {
+        Some(_) => context.ledger.name(committed_log.partition, &lost.batch),
         None => "the record".to_owned(),
     };
-    let (partition, offset) = (ghost.partition, lost.batch.base_offset);
-    context.find(&INFO, ghost, offset, || {
+    let (partition, offset) = (committed_log.partition, lost.batch.base_offset);
+    context.find(&INFO, committed_log, offset, || {
         vec![format!(
             "{partition}: a consumer has read {name} at offset {offset}, but the current leader does \
              not have that record."

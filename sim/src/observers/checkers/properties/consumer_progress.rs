@@ -54,48 +54,51 @@ pub(in crate::observers::checkers) fn finish(
         let topics = members.iter().flat_map(|(_, member)| member.membership.topics().iter().copied());
         let topics: BTreeSet<Topic> = topics.collect();
         for partition in history.partitions().filter(|of| topics.contains(&of.topic)) {
-            let Some(ghost) = history.get(partition) else { continue };
+            let Some(committed_log) = history.get(partition) else { continue };
             // A consumer group cannot read a partition that has no leader, so do not require the group to make progress
             // there.
-            if ghost.current_leader().is_none() {
+            if committed_log.current_leader().is_none() {
                 continue;
             }
             let (offset, since) = seen.committed.get(&partition).copied().unwrap_or((Offset(0), seen.first));
-            let Some(waits_since) = first_commit_time_from(ghost, offset) else { continue };
+            let Some(waits_since) = first_commit_time_from(committed_log, offset) else { continue };
             if context.at < waits_since.max(since) + MAX_STALL {
                 continue;
             }
             // Do not report a stall if the partition's owner has processed all records and only the offset commit is
             // missing. Since Kafka 2.3 a consumer does not commit its position while it checks that position for log
             // truncation (KIP-320). The consumer then commits again only after it has received another record.
-            if members.iter().any(|(node, member)| has_processed_all(*node, member, ghost, context.nodes)) {
+            if members
+                .iter()
+                .any(|(node, member)| has_processed_all(*node, member, committed_log, context.nodes))
+            {
                 continue;
             }
             let line = line(name, partition, offset, context.at.since(since));
-            context.find(&INFO, ghost, offset, || vec![line]);
+            context.find(&INFO, committed_log, offset, || vec![line]);
         }
     }
 }
 
 /// Returns whether a consumer group member has caught up in a partition: it owns the partition, has processed every
 /// record that it can read there, and is polling for more.
-fn has_processed_all(node: NodeId, member: &Member, ghost: &CommittedLog, nodes: &Nodes) -> bool {
+fn has_processed_all(node: NodeId, member: &Member, committed_log: &CommittedLog, nodes: &Nodes) -> bool {
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return false };
-    let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-    let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
-    let position = consumer.position(ghost.partition);
+    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+    let stable = last_stable(committed_log, nodes).filter(|_| consumer.reads_committed());
+    let position = consumer.position(committed_log.partition);
     matches!(member.application.doing, Doing::Polls { .. })
-        && !member.application.has_work_of(ghost.partition)
-        && member.membership.assigned().contains(&ghost.partition)
+        && !member.application.has_work_of(committed_log.partition)
+        && member.membership.assigned().contains(&committed_log.partition)
         && leader.is_some_and(|leader| {
             position.is_some_and(|position| position >= stable.unwrap_or(leader.high_watermark))
         })
 }
 
 /// Returns when the first record at or after `offset` was committed, if there is such a record.
-fn first_commit_time_from(ghost: &CommittedLog, offset: Offset) -> Option<Time> {
-    let index = ghost.committed.partition_point(|old| old.batch.last_offset < offset);
-    ghost.committed.get(index).map(|committed| committed.at)
+fn first_commit_time_from(committed_log: &CommittedLog, offset: Offset) -> Option<Time> {
+    let index = committed_log.committed.partition_point(|old| old.batch.last_offset < offset);
+    committed_log.committed.get(index).map(|committed| committed.at)
 }
 
 fn line(group: &str, partition: TopicPartition, offset: Offset, stored: Micros) -> String {

@@ -45,9 +45,12 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             continue;
         }
         for partition in history.partitions() {
-            let Some(ghost) = history.get(partition) else { continue };
-            let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
-            let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
+            let Some(committed_log) = history.get(partition) else { continue };
+            let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index])
+            else {
+                continue;
+            };
+            let stable = last_stable(committed_log, nodes).filter(|_| consumer.reads_committed());
             let end = stable.unwrap_or(leader.high_watermark);
             let Some(position) = consumer.position(partition).filter(|at| *at < end) else { continue };
             let limit_name =
@@ -56,7 +59,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
                 "{consumer} has read {partition} only up to offset {position}, but the {limit_name} is {end}.",
                 consumer = slot.name
             );
-            context.find(&INFO, ghost, position, || vec![line]);
+            context.find(&INFO, committed_log, position, || vec![line]);
         }
     }
 }

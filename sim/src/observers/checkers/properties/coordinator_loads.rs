@@ -32,7 +32,9 @@ pub(in crate::observers::checkers) fn on_mark(
     context: &mut Context<'_>,
 ) {
     let Some(taken_over) = groups.taken_over(node, partition, context.nodes) else { return };
-    let (Some(ghost), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else { return };
+    let (Some(committed_log), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else {
+        return;
+    };
     let Some(log) = broker.replica(partition).map(|view| view.log) else { return };
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
     {
@@ -64,7 +66,7 @@ pub(in crate::observers::checkers) fn on_mark(
                 "The offset commit is in the coordinator's log, at offset {log_offset} of {partition}.",
                 log_offset = stored.appended_at
             );
-            context.find(&INFO, ghost, stored.appended_at, || vec![line, told]);
+            context.find(&INFO, committed_log, stored.appended_at, || vec![line, told]);
         }
     }
 }

@@ -61,12 +61,12 @@ impl DefiniteError {
             }
             Delivery::Polled { partition, from, batches, .. } => {
                 let Some(refused) = self.refused.get(partition) else { return };
-                let Some(ghost) = history.get(*partition) else { return };
+                let Some(committed_log) = history.get(*partition) else { return };
                 for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
                     if let Some(name) = is_refused(batch, *partition, refused, context.ledger) {
                         let reader = context.nodes.name(node).to_owned();
                         let evidence = format!("consumer {reader} has read the record");
-                        report(&name.text(), batch.header.base_offset, &evidence, ghost, context);
+                        report(&name.text(), batch.header.base_offset, &evidence, committed_log, context);
                     }
                 }
             }
@@ -99,9 +99,9 @@ pub(in crate::observers::checkers) fn is_refused(
 pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
-        let Some(ghost) = history.get(record.partition) else { continue };
-        let visible = ghost.current_leader().is_some_and(|index| {
-            let leader = &ghost.replicas[index];
+        let Some(committed_log) = history.get(record.partition) else { continue };
+        let visible = committed_log.current_leader().is_some_and(|index| {
+            let leader = &committed_log.replicas[index];
             batch.last_offset < leader.high_watermark && leader.batches.iter().any(|held| *held == batch)
         });
         if visible && !context.ledger.is_sent_alike(send.id) {
@@ -109,16 +109,22 @@ pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, c
                 &record.name,
                 batch.base_offset,
                 "the partition's leader has committed the record",
-                ghost,
+                committed_log,
                 context,
             );
         }
     }
 }
 
-fn report(name: &str, offset: Offset, evidence: &str, ghost: &CommittedLog, context: &mut Context<'_>) {
-    let partition = ghost.partition;
-    context.find(&INFO, ghost, offset, || {
+fn report(
+    name: &str,
+    offset: Offset,
+    evidence: &str,
+    committed_log: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let partition = committed_log.partition;
+    context.find(&INFO, committed_log, offset, || {
         vec![
             format!("send() of {name} failed with an error that guarantees that the record was not written."),
             format!(

@@ -26,7 +26,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn on_state(
     change: &StateChange,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     if change.entered.is_empty() || !context.in_force(&INFO) {
@@ -44,7 +44,7 @@ pub(in crate::observers::checkers) fn on_state(
         Some(node) => context.nodes.name(node).to_owned(),
         None => format!("broker {member}"),
     };
-    context.find(&INFO, ghost, ghost.committed_end(), || {
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
         vec![format!(
             "{partition}: {broker} joins the ISR although the controller knows that it is down or shutting down.",
             partition = change.partition

@@ -27,10 +27,10 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Returns the highest high watermark that the partition has ever had. No end offset sent to a client may exceed it.
-fn committed_end(ghost: &CommittedLog) -> Offset {
-    let committed = ghost.committed.last().map(|one| one.batch.last_offset + 1);
-    let lost = ghost.lost.iter().map(|(one, _)| one.batch.last_offset + 1);
-    let seen = ghost.replicas.iter().map(|seen| seen.high_watermark.max(seen.start));
+fn committed_end(committed_log: &CommittedLog) -> Offset {
+    let committed = committed_log.committed.last().map(|one| one.batch.last_offset + 1);
+    let lost = committed_log.lost.iter().map(|(one, _)| one.batch.last_offset + 1);
+    let seen = committed_log.replicas.iter().map(|seen| seen.high_watermark.max(seen.start));
     committed.into_iter().chain(lost).chain(seen).max().unwrap_or(Offset::ZERO)
 }
 
@@ -80,30 +80,38 @@ pub(in crate::observers::checkers) fn check(
     context: &mut Context<'_>,
 ) {
     // A leader that an unclean election has replaced may have removed its records while its response was delayed.
-    let is_from_deposed_leader = |ghost: &CommittedLog| {
-        let leads_again = |seen: &Seen| seen.role == Role::Leader && Some(seen.leader_epoch) >= ghost.unclean;
+    let is_from_deposed_leader = |committed_log: &CommittedLog| {
+        let leads_again =
+            |seen: &Seen| seen.role == Role::Leader && Some(seen.leader_epoch) >= committed_log.unclean;
         let node = context.nodes.broker_node(broker);
-        node.is_some_and(|node| ghost.has_dropped_as_deposed_leader(node, offset + -1))
-            && !ghost.replica_of(broker).is_some_and(leads_again)
+        node.is_some_and(|node| committed_log.has_dropped_as_deposed_leader(node, offset + -1))
+            && !committed_log.replica_of(broker).is_some_and(leads_again)
     };
-    let is_too_high = |ghost: &&CommittedLog| offset > committed_end(ghost) && !is_from_deposed_leader(ghost);
-    if let Some(ghost) = history.get(partition).filter(is_too_high) {
+    let is_too_high = |committed_log: &&CommittedLog| {
+        offset > committed_end(committed_log) && !is_from_deposed_leader(committed_log)
+    };
+    if let Some(committed_log) = history.get(partition).filter(is_too_high) {
         let client = context.nodes.name(node).to_owned();
-        let end = committed_end(ghost);
-        context.find(&INFO, ghost, offset, || {
+        let end = committed_end(committed_log);
+        context.find(&INFO, committed_log, offset, || {
             vec![format!(
                 "{partition}: {client} received end offset {offset}, but the committed records end at {end}."
             )]
         });
     }
-    let (Some((earlier_offset, teller)), Some(ghost)) = (before, history.get(partition)) else { return };
-    if offset >= earlier_offset || ghost.unclean.is_some() || ghost.declared_at(offset).is_some() {
+    let (Some((earlier_offset, teller)), Some(committed_log)) = (before, history.get(partition)) else {
+        return;
+    };
+    if offset >= earlier_offset
+        || committed_log.unclean.is_some()
+        || committed_log.declared_at(offset).is_some()
+    {
         return;
     }
     // The last stable offset is never below the log start offset. If one leader has deleted the first records of an
     // open transaction and the next leader has not, the next leader returns a lower last stable offset.
     let has_earlier_offset = |seen: &Seen| seen.broker == broker && seen.high_watermark >= earlier_offset;
-    if earlier_offset <= ghost.deleted && ghost.replicas.iter().any(has_earlier_offset) {
+    if earlier_offset <= committed_log.deleted && committed_log.replicas.iter().any(has_earlier_offset) {
         return;
     }
     let name = |broker| {
@@ -111,7 +119,7 @@ pub(in crate::observers::checkers) fn check(
     };
     let (client, first_broker, second_broker) =
         (context.nodes.name(node).to_owned(), name(teller), name(broker));
-    context.find(&INFO, ghost, offset, || {
+    context.find(&INFO, committed_log, offset, || {
             vec![format!(
                 "{partition}: {client} received end offset {earlier_offset} from {first_broker}, and then the lower \
                      end offset {offset} from {second_broker}."

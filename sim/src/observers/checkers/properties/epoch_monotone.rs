@@ -28,23 +28,27 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     ever_deleted: Offset,
     context: &mut Context<'_>,
 ) {
     if let Some((offset, epoch_violation)) = missing_leader_epoch(change, view, context) {
-        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
-        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+        let (partition, broker) = (committed_log.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, committed_log, offset, || {
+            vec![format!("{partition}, {broker}: {epoch_violation}.")]
+        });
     }
     if let Some((offset, epoch_violation)) = entry_left_by_truncation(change, view) {
-        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
-        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+        let (partition, broker) = (committed_log.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, committed_log, offset, || {
+            vec![format!("{partition}, {broker}: {epoch_violation}.")]
+        });
     }
     // Choose the batches whose leader epochs must be checked: normally the newly appended batches and the one before
     // them. If the log was truncated or the leader epoch cache changed, check all batches.
     let from = match change.cut || change.epochs_changed {
         true => 0,
-        false if change.kept == ghost.replicas[change.index].batches.len() => return,
+        false if change.kept == committed_log.replicas[change.index].batches.len() => return,
         // Find the first batch to check by counting from the end of the broker's log. An index counted from the start
         // would be wrong: the checkers keep their own copy of the log, and that copy still has the batches that
         // compaction has removed.
@@ -52,11 +56,13 @@ pub(in crate::observers::checkers) fn on_change(
             .log
             .batches()
             .len()
-            .saturating_sub(ghost.replicas[change.index].batches.len() - change.kept + 1),
+            .saturating_sub(committed_log.replicas[change.index].batches.len() - change.kept + 1),
     };
     if let Some((offset, epoch_violation)) = problem(view, from, ever_deleted) {
-        let (partition, broker) = (ghost.partition, context.nodes.name(change.node).to_owned());
-        context.find(&INFO, ghost, offset, || vec![format!("{partition}, {broker}: {epoch_violation}.")]);
+        let (partition, broker) = (committed_log.partition, context.nodes.name(change.node).to_owned());
+        context.find(&INFO, committed_log, offset, || {
+            vec![format!("{partition}, {broker}: {epoch_violation}.")]
+        });
     }
 }
 

@@ -32,19 +32,19 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if !context.in_force(&INFO) {
         return;
     }
-    for index in change.committed_from..ghost.committed.len() {
-        let found = if context.ledger.once_for_all { problem(ghost, index) } else { None };
-        let found = found.or_else(|| sent_again(ghost, index, context));
-        let found = found.or_else(|| retried_by_external_client(ghost, index, context));
+    for index in change.committed_from..committed_log.committed.len() {
+        let found = if context.ledger.once_for_all { problem(committed_log, index) } else { None };
+        let found = found.or_else(|| sent_again(committed_log, index, context));
+        let found = found.or_else(|| retried_by_external_client(committed_log, index, context));
         let Some((first, second)) = found else { continue };
-        let partition = ghost.partition;
-        context.find(&INFO, ghost, second, || {
+        let partition = committed_log.partition;
+        context.find(&INFO, committed_log, second, || {
             vec![format!(
                 "{partition}: the batch at offset {first} is committed a second time at offset {second}."
             )]
@@ -53,22 +53,24 @@ pub(in crate::observers::checkers) fn on_change(
 }
 
 /// Returns the offsets of the original and the duplicate, if the committed batch at `index` repeats an earlier batch.
-fn problem(ghost: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
-    let again = ghost.committed.get(index)?.batch;
-    let first = ghost.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
+fn problem(committed_log: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
+    let again = committed_log.committed.get(index)?.batch;
+    let first =
+        committed_log.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
     Some((first.base_offset, again.base_offset))
 }
 
 /// Like [`problem`], for a batch that an external idempotent producer has sent several times with the same sequence
 /// number. A broker need not recognize the retry of a batch that it has deleted.
 fn retried_by_external_client(
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     index: usize,
     context: &Context<'_>,
 ) -> Option<(Offset, Offset)> {
-    let attempts = context.ledger.attempts(ghost.partition, &ghost.committed.get(index)?.batch);
+    let attempts =
+        context.ledger.attempts(committed_log.partition, &committed_log.committed.get(index)?.batch);
     attempts.filter(|attempts| attempts.is_idempotent && attempts.sent > 1)?;
-    problem(ghost, index).filter(|(first, _)| *first >= ghost.deleted)
+    problem(committed_log, index).filter(|(first, _)| *first >= committed_log.deleted)
 }
 
 /// Returns whether two batches have the same size and the same maximum timestamp, as a batch and its retry do.
@@ -79,15 +81,19 @@ pub(crate) fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
 /// Checks whether a batch that an idempotent producer is still retrying was committed twice. If so, returns the offsets
 /// of the original and the duplicate. The producer may have given the batch new sequence numbers, which changes its
 /// CRC, so the batch's earlier CRCs are compared too.
-fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
-    let again = ghost.committed.get(index)?.batch;
+fn sent_again(
+    committed_log: &mut CommittedLog,
+    index: usize,
+    context: &Context<'_>,
+) -> Option<(Offset, Offset)> {
+    let again = committed_log.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {
         Process::Producer(producer) if slot.status != Status::Down && producer.is_idempotent() => {
             Some(producer)
         }
         _ => None,
     });
-    let partition = ghost.partition;
+    let partition = committed_log.partition;
     let mut waiting = producers.flat_map(|producer| producer.unfinished(partition));
     let (waits, _) = waiting.find(|(batch, _)| {
         batch
@@ -97,7 +103,7 @@ fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> 
             .any(|entry| (entry.header.crc, entry.size()) == (again.crc, again.size.into()))
     })?;
     let mut stood = |crcs: &[u32]| {
-        let first = ghost.first_committed(index, crcs, |old| has_size_and_time_of(old, &again));
+        let first = committed_log.first_committed(index, crcs, |old| has_size_and_time_of(old, &again));
         first.map(|old| old.base_offset)
     };
     let (same, earlier) = (stood(&[again.crc]), stood(&waits.earlier_crcs));

@@ -70,10 +70,15 @@ pub(in crate::observers::checkers) fn finish(
             context.find_in(&INFO, *output_partition, *output_offset, || vec![line]);
         } else if let Some(Input { group, partition, offset }) =
             inputs.iter().filter(is_done).nth(committed.len() + open)
-            && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(|ghost| {
-                has_all_records(ghost)
-                    && history.lives.get(ghost.partition).is_none_or(|life| life.cleaned.is_empty())
-            })
+            && history.committed_logs().filter(|committed_log| committed_log.partition.topic == *topic).all(
+                |committed_log| {
+                    has_all_records(committed_log)
+                        && history
+                            .lives
+                            .get(committed_log.partition)
+                            .is_none_or(|life| life.cleaned.is_empty())
+                },
+            )
         {
             let line = format!(
                 "group {group} has committed an offset past input offset {offset} of {partition}, \
@@ -102,9 +107,11 @@ fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
 }
 
 /// Returns whether the partition has a leader that has every record that was ever committed.
-fn has_all_records(ghost: &CommittedLog) -> bool {
-    let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
-    has_start && ghost.lost.is_empty() && ghost.declared().is_none()
+fn has_all_records(committed_log: &CommittedLog) -> bool {
+    let has_start = committed_log
+        .current_leader()
+        .is_some_and(|leader| committed_log.replicas[leader].start == Offset::ZERO);
+    has_start && committed_log.lost.is_empty() && committed_log.declared().is_none()
 }
 
 /// Given an input record of a consume-transform-produce application, returns the offset that the application's group

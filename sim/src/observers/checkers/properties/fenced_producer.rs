@@ -31,12 +31,14 @@ pub(in crate::observers::checkers) fn on_delivery(
 ) {
     let Delivery::Acked { send, partition, base_offset, .. } = delivery else { return };
     let Some(successor) = context.ledger.transactions.successor_at(*send) else { return };
-    let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
+    let (Some(committed_log), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else {
+        return;
+    };
     let (producer, successor) = (context.nodes.name(entry.producer), context.nodes.name(successor));
     let line = format!(
         "{producer} sent {record} to {partition} after {successor} took over its transactional.id, and \
              the record was acknowledged.",
         record = entry.name()
     );
-    context.find(&INFO, ghost, base_offset.unwrap_or(Offset::NONE), || vec![line]);
+    context.find(&INFO, committed_log, base_offset.unwrap_or(Offset::NONE), || vec![line]);
 }

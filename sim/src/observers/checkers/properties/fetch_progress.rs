@@ -43,10 +43,13 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
     for slot in nodes.slots.iter().filter(|slot| slot.status == Status::Up) {
         let Process::Consumer(consumer) = &*slot.process else { continue };
         for partition in history.partitions() {
-            let Some(ghost) = history.get(partition) else { continue };
-            let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
+            let Some(committed_log) = history.get(partition) else { continue };
+            let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index])
+            else {
+                continue;
+            };
             let Some((position, failed_fetches)) = consumer.lost_fetches(partition) else { continue };
-            let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
+            let stable = last_stable(committed_log, nodes).filter(|_| consumer.reads_committed());
             if is_stuck(position, stable.unwrap_or(leader.high_watermark), failed_fetches) {
                 let line = format!(
                     "{consumer} has sent {failed_fetches} fetches for offset {position} of {partition} \
@@ -54,7 +57,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
                     consumer = slot.name,
                     high_watermark = leader.high_watermark
                 );
-                context.find(&INFO, ghost, position, || vec![line]);
+                context.find(&INFO, committed_log, position, || vec![line]);
             }
         }
     }

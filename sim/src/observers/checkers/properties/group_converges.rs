@@ -40,14 +40,14 @@ pub(in crate::observers::checkers) fn finish(
         {
             continue;
         }
-        let Some(ghost) = led_offsets_partition(history, context.nodes, group_id) else { continue };
+        let Some(committed_log) = led_offsets_partition(history, context.nodes, group_id) else { continue };
         let (generation, group_state) = (group.generation, group.state);
         let line = format!(
             "group {group_id} was not stable in the last {seconds} s of the run: it is {group_state:?} in \
              generation {generation}.",
             seconds = MIN_STABLE_TIME.millis() / 1000
         );
-        context.find(&INFO, ghost, Offset(i64::from(generation)), || vec![line]);
+        context.find(&INFO, committed_log, Offset(i64::from(generation)), || vec![line]);
     }
 }
 

@@ -34,14 +34,14 @@ const BETWEEN_COMMITS: Micros = Micros(5_000_000);
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
-        let Some(ghost) = history.get(partition) else { continue };
+        let Some(committed_log) = history.get(partition) else { continue };
         // Skip a partition that is still being written to, for example by offset commits. Its followers may not have
         // learned the latest high watermark yet.
         let next = if partition.topic.name() == OFFSETS_TOPIC { BETWEEN_COMMITS } else { Micros::ZERO };
-        if ghost.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
+        if committed_log.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
             continue;
         }
-        if let Some((leader, follower)) = lagging_follower(ghost) {
+        if let Some((leader, follower)) = lagging_follower(committed_log) {
             let line = format!(
                 "{partition}: {follower} is in the ISR, but its high watermark stays at \
                  {follower_high_watermark}, while its leader's is {leader_high_watermark}.",
@@ -49,13 +49,13 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
                 follower_high_watermark = follower.high_watermark,
                 leader_high_watermark = leader.high_watermark
             );
-            context.find(&INFO, ghost, follower.high_watermark, || vec![line]);
+            context.find(&INFO, committed_log, follower.high_watermark, || vec![line]);
         }
-        let Some((leader, end)) = stalled_leader(ghost) else { continue };
+        let Some((leader, end)) = stalled_leader(committed_log) else { continue };
         // Since Kafka 3.7 the high watermark must not advance while the ISR is smaller than `min.insync.replicas`. If
         // this run checks that requirement (`min-isr-high-watermark`), do not report a high watermark that has stopped
         // for that reason.
-        let is_too_small = is_below_minimum(ghost, context.nodes);
+        let is_too_small = is_below_minimum(committed_log, context.nodes);
         if is_too_small && context.in_force(&min_isr_high_watermark::INFO) {
             continue;
         }
@@ -65,23 +65,23 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             leader = context.nodes.name(leader.node),
             high_watermark = leader.high_watermark
         );
-        context.find(&INFO, ghost, leader.high_watermark, || vec![line]);
+        context.find(&INFO, committed_log, leader.high_watermark, || vec![line]);
     }
 }
 
 /// Looks for a follower in the ISR that has all committed records, but has a lower high watermark than the current
 /// leader. If there is one, returns the leader and that follower.
-fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
-    ghost.follower_behind(|seen, leader| {
+fn lagging_follower(committed_log: &CommittedLog) -> Option<(&Seen, &Seen)> {
+    committed_log.follower_behind(|seen, leader| {
         seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
     })
 }
 
 /// Returns the current leader and the lowest log end offset in the ISR, if the leader's high watermark is below that
 /// offset.
-fn stalled_leader(ghost: &CommittedLog) -> Option<(&Seen, Offset)> {
-    let leader = &ghost.replicas[ghost.current_leader()?];
-    let members = ghost.replicas.iter().filter(|seen| ghost.in_controller_isr(seen));
+fn stalled_leader(committed_log: &CommittedLog) -> Option<(&Seen, Offset)> {
+    let leader = &committed_log.replicas[committed_log.current_leader()?];
+    let members = committed_log.replicas.iter().filter(|seen| committed_log.in_controller_isr(seen));
     let end = members.map(|seen| if seen.alive { seen.end } else { Offset::NONE }).min()?;
     (leader.high_watermark < end).then_some((leader, end))
 }

@@ -24,19 +24,19 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let seen = &ghost.replicas[change.index];
+    let seen = &committed_log.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };
     if seen.role == Role::Leader && !change.role_changed && seen.high_watermark < before {
         let (now, epoch, broker) =
             (seen.high_watermark, seen.leader_epoch, context.nodes.name(change.node).to_owned());
-        context.find(&INFO, ghost, now, || {
+        context.find(&INFO, committed_log, now, || {
             vec![format!(
                 "{partition}: the high watermark of the leader {broker} decreased from {before} to {now} \
                  within leader epoch {epoch}.",
-                partition = ghost.partition
+                partition = committed_log.partition
             )]
         });
     }

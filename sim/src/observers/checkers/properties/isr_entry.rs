@@ -30,7 +30,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     for member in &change.admitted {
@@ -38,11 +38,11 @@ pub(in crate::observers::checkers) fn on_change(
         let leader = context.nodes.name(change.node).to_owned();
         let node = context.nodes.broker_node(*member);
         let follower = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
-        context.find(&INFO, ghost, log_end, || {
+        context.find(&INFO, committed_log, log_end, || {
             vec![format!(
                 "{partition}: {leader} adds {follower} to the ISR, although that follower's log ends at \
                  offset {log_end}. To join, it must reach offset {required_offset}.",
-                partition = ghost.partition
+                partition = committed_log.partition
             )]
         });
     }

@@ -27,21 +27,22 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
-        let Some(ghost) = history.get(partition) else { continue };
-        let mut outside = missing(ghost);
+        let Some(committed_log) = history.get(partition) else { continue };
+        let mut outside = missing(committed_log);
         // Check only the brokers in the partition's current replica assignment. The partition state that the checkers
         // last saw may be outdated: after a reassignment is cancelled, it can still list a broker that the reassignment
         // added. That broker may still have a log for the partition.
         let assigned = context.nodes.control_plane().assigned(partition);
-        outside.retain(|index| assigned.is_empty() || assigned.contains(&ghost.replicas[*index].broker));
+        outside
+            .retain(|index| assigned.is_empty() || assigned.contains(&committed_log.replicas[*index].broker));
         outside.retain(|index| {
-            !context.nodes.is_throttled(partition, ghost.replicas[*index].broker, context.at)
+            !context.nodes.is_throttled(partition, committed_log.replicas[*index].broker, context.at)
         });
-        if outside.is_empty() || excuse(ghost, context.nodes).is_some() {
+        if outside.is_empty() || excuse(committed_log, context.nodes).is_some() {
             continue;
         }
         let names: Vec<&str> =
-            outside.iter().map(|index| context.nodes.name(ghost.replicas[*index].node)).collect();
+            outside.iter().map(|index| context.nodes.name(committed_log.replicas[*index].node)).collect();
         let line = match names.as_slice() {
             [broker] => format!("{partition}: {broker} is running, but never rejoined the ISR."),
             _ => format!(
@@ -49,17 +50,18 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
                 brokers = names.join(", ")
             ),
         };
-        context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
+        context.find(&INFO, committed_log, Offset::ZERO, || vec![line]);
     }
 }
 
 /// Returns the indexes of the assigned replicas that are running but not in the ISR.
-fn missing(ghost: &CommittedLog) -> Vec<usize> {
-    let runs = |index: &usize| ghost.replicas[*index].alive;
+fn missing(committed_log: &CommittedLog) -> Vec<usize> {
+    let runs = |index: &usize| committed_log.replicas[*index].alive;
     let assigned = |index: &usize| {
-        let state = ghost.state.as_ref();
-        state.is_none_or(|state| state.assigned.contains(&ghost.replicas[*index].broker))
+        let state = committed_log.state.as_ref();
+        state.is_none_or(|state| state.assigned.contains(&committed_log.replicas[*index].broker))
     };
-    let outside = |index: &usize| assigned(index) && !ghost.in_controller_isr(&ghost.replicas[*index]);
-    (0..ghost.replicas.len()).filter(runs).filter(outside).collect()
+    let outside =
+        |index: &usize| assigned(index) && !committed_log.in_controller_isr(&committed_log.replicas[*index]);
+    (0..committed_log.replicas.len()).filter(runs).filter(outside).collect()
 }

@@ -54,7 +54,7 @@ pub(in crate::observers::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
     moved: &Moved,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if view.role != Role::Leader || !context.in_force(&INFO) || moved.contains(&change.node) {
@@ -62,27 +62,32 @@ pub(in crate::observers::checkers) fn on_change(
     }
     let leader = change.node;
     let Some(broker) = context.nodes.broker(leader) else { return };
-    let Some((looked, most)) = broker.lag_check(ghost.partition) else {
-        return ghost.behind.retain(|behind| behind.leader != leader);
+    let Some((looked, most)) = broker.lag_check(committed_log.partition) else {
+        return committed_log.behind.retain(|behind| behind.leader != leader);
     };
     let (life, epoch, end) = (context.nodes.slot(leader).life, view.leader_epoch, view.log.end_offset());
-    ghost.behind.retain(|behind| {
+    committed_log.behind.retain(|behind| {
         behind.leader != leader
             || (behind.life, behind.epoch) == (life, epoch) && view.isr.contains(&behind.member)
     });
     for remote in view.followers.iter().filter(|remote| view.isr.contains(&remote.broker)) {
         let reached = remote.log_end >= end;
         let now = Behind { leader, member: remote.broker, life, epoch, end, since: context.at, reached };
-        let known =
-            ghost.behind.iter().position(|behind| (behind.leader, behind.member) == (leader, remote.broker));
+        let known = committed_log
+            .behind
+            .iter()
+            .position(|behind| (behind.leader, behind.member) == (leader, remote.broker));
         match known {
-            None => ghost.behind.push(now),
-            Some(index) if ghost.behind[index].reached || remote.log_end >= ghost.behind[index].end => {
-                ghost.behind[index] = now;
+            None => committed_log.behind.push(now),
+            Some(index)
+                if committed_log.behind[index].reached
+                    || remote.log_end >= committed_log.behind[index].end =>
+            {
+                committed_log.behind[index] = now;
             }
-            Some(index) if looked > ghost.behind[index].since + allowed(most) => {
-                let since = std::mem::replace(&mut ghost.behind[index], now).since;
-                report(remote.broker, leader, (since, looked), ghost, context);
+            Some(index) if looked > committed_log.behind[index].since + allowed(most) => {
+                let since = std::mem::replace(&mut committed_log.behind[index], now).since;
+                report(remote.broker, leader, (since, looked), committed_log, context);
             }
             Some(_) => {}
         }
@@ -99,18 +104,18 @@ fn report(
     member: BrokerId,
     leader: NodeId,
     (since, looked): (Time, Time),
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     let leader = context.nodes.name(leader).to_owned();
     let node = context.nodes.broker_node(member);
     let follower = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
-    context.find(&INFO, ghost, ghost.committed_end(), || {
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
         vec![format!(
             "{partition}: follower {follower} still lacks records that leader {leader} had at \
              {lagging_since} ms. The leader checked for lagging followers at {check_time} ms, but kept the \
              follower in the ISR.",
-            partition = ghost.partition,
+            partition = committed_log.partition,
             lagging_since = since.millis(),
             check_time = looked.millis()
         )]

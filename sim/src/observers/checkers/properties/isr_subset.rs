@@ -32,19 +32,20 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// Checks that the ISR of a new partition state has only assigned replicas and includes the leader. `added` lists the
 /// replicas that a reassignment is adding, including those of a reassignment that has since been cancelled.
 pub(in crate::observers::checkers) fn on_state(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     added: &[BrokerId],
     context: &mut Context<'_>,
 ) {
-    let Some((broker, isr_violation)) = ghost.state.as_ref().and_then(|state| problem(state, added)) else {
+    let Some((broker, isr_violation)) = committed_log.state.as_ref().and_then(|state| problem(state, added))
+    else {
         return;
     };
     let broker_name = match context.nodes.broker_node(broker) {
         Some(node) => context.nodes.name(node).to_owned(),
         None => format!("broker {broker}"),
     };
-    context.find(&INFO, ghost, ghost.committed_end(), || {
-        vec![format!("{partition}, {broker_name}: {isr_violation}.", partition = ghost.partition)]
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
+        vec![format!("{partition}, {broker_name}: {isr_violation}.", partition = committed_log.partition)]
     });
 }
 

@@ -20,9 +20,9 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
-        let Some(ghost) = history.get(partition) else { continue };
-        let Some(state) = &ghost.state else { continue };
-        if ghost.current_leader().is_some() || excuse(ghost, context.nodes).is_some() {
+        let Some(committed_log) = history.get(partition) else { continue };
+        let Some(state) = &committed_log.state else { continue };
+        if committed_log.current_leader().is_some() || excuse(committed_log, context.nodes).is_some() {
             continue;
         }
         let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
@@ -34,6 +34,6 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             epoch = state.leader_epoch,
             isr = isr.join(",")
         );
-        context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
+        context.find(&INFO, committed_log, Offset::ZERO, || vec![line]);
     }
 }

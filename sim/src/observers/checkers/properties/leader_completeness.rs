@@ -24,48 +24,52 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// Checks the current leader's log after the partition's state has changed. Returns the committed batches that the
 /// leader lacks.
 pub(in crate::observers::checkers) fn on_state(
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) -> Vec<Committed> {
-    check(ghost, context)
+    check(committed_log, context)
 }
 
 /// Checks the current leader's log after a replica has changed. Returns the committed batches that the leader lacks.
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) -> Vec<Committed> {
-    let grown = change.committed_from < ghost.committed.len();
-    if grown || change.cut || change.role_changed { check(ghost, context) } else { Vec::new() }
+    let grown = change.committed_from < committed_log.committed.len();
+    if grown || change.cut || change.role_changed { check(committed_log, context) } else { Vec::new() }
 }
 
-fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
-    let Some(leader) = ghost.current_leader() else { return Vec::new() };
-    let Some(missing) = ghost.first_missing(leader) else { return Vec::new() };
-    let gone = ghost.follow(leader, missing, None, context.at);
-    let seen = &ghost.replicas[leader];
+fn check(committed_log: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
+    let Some(leader) = committed_log.current_leader() else { return Vec::new() };
+    let Some(missing) = committed_log.first_missing(leader) else { return Vec::new() };
+    let gone = committed_log.follow(leader, missing, None, context.at);
+    let seen = &committed_log.replicas[leader];
     let leader_name = context.nodes.name(seen.node).to_owned();
     for lost in &gone {
-        let committed_record = context.ledger.promise(ghost, lost, context.nodes);
-        let reason =
-            match ghost.drops.iter().rev().find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
-                Some(drop) => {
-                    format!(
-                        "the leader dropped the record at {time} ms due to {cause}",
-                        time = drop.at.millis(),
-                        cause = drop.why
-                    )
-                }
-                None => "the leader never had the record's batch".to_owned(),
-            };
+        let committed_record = context.ledger.promise(committed_log, lost, context.nodes);
+        let reason = match committed_log
+            .drops
+            .iter()
+            .rev()
+            .find(|drop| drop.batch == lost.batch && drop.node == seen.node)
+        {
+            Some(drop) => {
+                format!(
+                    "the leader dropped the record at {time} ms due to {cause}",
+                    time = drop.at.millis(),
+                    cause = drop.why
+                )
+            }
+            None => "the leader never had the record's batch".to_owned(),
+        };
         let line = format!(
             "{committed_record}: {leader_name} is the leader in epoch {epoch}, but lacks the record; \
              {reason}.",
             epoch = seen.leader_epoch
         );
-        context.find(&INFO, ghost, lost.batch.base_offset, || vec![line]);
+        context.find(&INFO, committed_log, lost.batch.base_offset, || vec![line]);
     }
     gone
 }

@@ -22,47 +22,47 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 ///
 /// This is needed only after an allowed data loss, such as an unclean election. From then on only ISR members are
 /// compared, so a new member may not have been compared yet.
-pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    if ghost.has_declared_loss() {
-        (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
+pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
+    if committed_log.has_declared_loss() {
+        (0..committed_log.replicas.len()).for_each(|index| check(index, committed_log, context));
     }
 }
 
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let risen = change.high_watermark_before != Some(ghost.replicas[change.index].high_watermark);
+    let risen = change.high_watermark_before != Some(committed_log.replicas[change.index].high_watermark);
     if !risen && !change.cut && !change.role_changed {
         return;
     }
-    check(change.index, ghost, context);
+    check(change.index, committed_log, context);
 }
 
 /// Compares a replica's log with the logs of all other replicas, below both high watermarks.
-fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    for other in 0..ghost.replicas.len() {
-        if other == index || !comparable(ghost, index) || !comparable(ghost, other) {
+fn check(index: usize, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
+    for other in 0..committed_log.replicas.len() {
+        if other == index || !comparable(committed_log, index) || !comparable(committed_log, other) {
             continue;
         }
         let (one, two) = (index.min(other), index.max(other));
-        let (left, right) = (&ghost.replicas[one], &ghost.replicas[two]);
+        let (left, right) = (&committed_log.replicas[one], &committed_log.replicas[two]);
         let pair = (left.node, right.node);
         let limit = left.high_watermark.min(right.high_watermark).min(left.end).min(right.end);
         // Skip offsets that DeleteRecords or retention has deleted. A follower may still have different records there,
         // but they are never read.
-        let from = ghost.matched.upto(pair).max(ghost.deleted);
+        let from = committed_log.matched.upto(pair).max(committed_log.deleted);
         if limit <= from {
             continue;
         }
         let differs = first_disagreement(&left.batches, &right.batches, from, limit);
-        ghost.matched.set(pair, limit);
+        committed_log.matched.set(pair, limit);
         if let Some(offset) = differs {
-            let report = || report(ghost, pair, offset, context.nodes, context.ledger);
+            let report = || report(committed_log, pair, offset, context.nodes, context.ledger);
             let lines = report();
-            context.find(&INFO, ghost, offset, || lines);
+            context.find(&INFO, committed_log, offset, || lines);
         }
     }
 }
@@ -70,24 +70,24 @@ fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
 /// Returns whether a replica's log must match the logs of the other replicas. After an unclean election or another
 /// allowed data loss, only the logs of ISR members must match. A replica outside the ISR may not have truncated the
 /// lost records yet.
-pub(in crate::observers::checkers) fn comparable(ghost: &CommittedLog, index: usize) -> bool {
-    let seen = &ghost.replicas[index];
-    seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))
+pub(in crate::observers::checkers) fn comparable(committed_log: &CommittedLog, index: usize) -> bool {
+    let seen = &committed_log.replicas[index];
+    seen.alive && (!committed_log.has_declared_loss() || committed_log.in_controller_isr(seen))
 }
 
 fn report(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     pair: (NodeId, NodeId),
     offset: Offset,
     nodes: &crate::base::nodes::Nodes,
     ledger: &super::ledger::Ledger,
 ) -> Vec<String> {
     let batch_of = |node| {
-        ghost
+        committed_log
             .replica(node)
             .and_then(|seen| crate::observers::checkers::memory::history::find(&seen.batches, offset))
     };
-    let name_of = |node| batch_of(node).map(|batch| ledger.name(ghost.partition, batch));
+    let name_of = |node| batch_of(node).map(|batch| ledger.name(committed_log.partition, batch));
     // A producer's retry has the same records, so only the leader epoch distinguishes the two batches.
     let has_same_records = name_of(pair.0) == name_of(pair.1);
     let side = |node: NodeId| match batch_of(node).zip(name_of(node)) {
@@ -102,7 +102,7 @@ fn report(
     vec![format!(
         "{partition}: two replicas differ at offset {offset}, which is below both high watermarks: \
          {first_replica_has}, but {second_replica_has}.",
-        partition = ghost.partition,
+        partition = committed_log.partition,
         first_replica_has = side(pair.0),
         second_replica_has = side(pair.1)
     )]

@@ -22,13 +22,13 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
-        let Some(ghost) = history.get(partition) else { continue };
-        let Some((leader, follower)) = lagging_follower(ghost) else { continue };
+        let Some(committed_log) = history.get(partition) else { continue };
+        let Some((leader, follower)) = lagging_follower(committed_log) else { continue };
         // Do not report a follower whose log start offset is behind the leader's only because of retention. Each
         // replica applies retention by itself, and the leader may have done so just before the end of the run.
         let by_retention =
             history.lives.get(partition).is_some_and(|life| life.retained_from >= leader.start);
-        if by_retention || excuse(ghost, context.nodes).is_some() {
+        if by_retention || excuse(committed_log, context.nodes).is_some() {
             continue;
         }
         let line = format!(
@@ -38,12 +38,12 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             follower_log_start = follower.start,
             leader_log_start = leader.start
         );
-        context.find(&INFO, ghost, follower.start, || vec![line]);
+        context.find(&INFO, committed_log, follower.start, || vec![line]);
     }
 }
 
 /// Looks for a follower in the ISR whose log start offset is lower than the current leader's. If there is one, returns
 /// the leader and that follower.
-fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
-    ghost.follower_behind(|seen, leader| seen.start < leader.start)
+fn lagging_follower(committed_log: &CommittedLog) -> Option<(&Seen, &Seen)> {
+    committed_log.follower_behind(|seen, leader| seen.start < leader.start)
 }

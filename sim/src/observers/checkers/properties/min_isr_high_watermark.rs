@@ -22,22 +22,22 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let seen = &ghost.replicas[change.index];
+    let seen = &committed_log.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };
     if seen.role != Role::Leader || change.role_changed || seen.high_watermark <= before {
         return;
     }
-    let (size, minimum, now) = (seen.isr.len(), ghost.min_insync_replicas, seen.high_watermark);
+    let (size, minimum, now) = (seen.isr.len(), committed_log.min_insync_replicas, seen.high_watermark);
     if size < minimum {
         let leader = context.nodes.name(change.node).to_owned();
-        context.find(&INFO, ghost, before, || {
+        context.find(&INFO, committed_log, before, || {
             vec![format!(
                 "{partition}: {leader} moved its high watermark from {before} to {now} with an ISR of size \
                  {size}; min.insync.replicas is {minimum}.",
-                partition = ghost.partition
+                partition = committed_log.partition
             )]
         });
     }

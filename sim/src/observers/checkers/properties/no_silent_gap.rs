@@ -140,21 +140,25 @@ impl NoSilentGap {
     ) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
-                let Some(ghost) = history.get(*partition) else { return };
+                let Some(committed_log) = history.get(*partition) else { return };
                 let readers = Arc::make_mut(&mut self.readers);
                 let reader = readers
                     .entry((node, *partition))
-                    .or_insert_with(|| Reader::beginning_at(*from, ghost.rewrites));
+                    .or_insert_with(|| Reader::beginning_at(*from, committed_log.rewrites));
                 let kept_position = reader.is_of_deleted_topic;
                 if kept_position {
-                    *reader = Reader::beginning_at(*from, ghost.rewrites);
+                    *reader = Reader::beginning_at(*from, committed_log.rewrites);
                 }
                 let skipped =
-                    kept_position.then(|| first_record(ghost)).flatten().filter(|first| first < from);
-                if let Some(gap) =
-                    skipped.or(reader.poll(*from, *position, batches, ghost, history.lives.get(*partition)))
-                {
-                    report(node, *from, gap, skipped.is_some(), ghost, context);
+                    kept_position.then(|| first_record(committed_log)).flatten().filter(|first| first < from);
+                if let Some(gap) = skipped.or(reader.poll(
+                    *from,
+                    *position,
+                    batches,
+                    committed_log,
+                    history.lives.get(*partition),
+                )) {
+                    report(node, *from, gap, skipped.is_some(), committed_log, context);
                 }
             }
             Delivery::PositionReset { partition, .. }
@@ -184,11 +188,11 @@ impl Reader {
         from: Offset,
         position: Offset,
         batches: &[RecordBatch],
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         life: Option<&LogLife>,
     ) -> Option<Offset> {
         if life.is_some() {
-            self.forget_below(ghost.deleted);
+            self.forget_below(committed_log.deleted);
         }
         if from < self.position {
             let kept = self.reads.partition_point(|read| read.last_offset < from);
@@ -219,8 +223,8 @@ impl Reader {
             self.passed.push((next, position));
         }
         self.position = position;
-        gap.filter(|gap| *gap >= ghost.deleted)
-            .or_else(|| self.skipped_of_new_history(from, batches, ghost, life))
+        gap.filter(|gap| *gap >= committed_log.deleted)
+            .or_else(|| self.skipped_of_new_history(from, batches, committed_log, life))
     }
 
     /// Saves memory by dropping old entries from the list of batches that the consumer received. Only batches below
@@ -245,26 +249,26 @@ impl Reader {
         &mut self,
         from: Offset,
         batches: &[RecordBatch],
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         life: Option<&LogLife>,
     ) -> Option<Offset> {
         let epoch = batches.last()?.header.partition_leader_epoch;
-        let now = (ghost.rewrites, epoch);
-        if self.compared == now || !batches.iter().any(|batch| is_committed(batch, ghost)) {
+        let now = (committed_log.rewrites, epoch);
+        if self.compared == now || !batches.iter().any(|batch| is_committed(batch, committed_log)) {
             return None;
         }
         let lost = self.compared.0 != now.0;
         self.compared = now;
-        let begin = self.start.max(ghost.deleted);
+        let begin = self.start.max(committed_log.deleted);
         let mut skipped = None;
         // A position inside a batch skips the first records of that batch, unless an earlier poll returned them.
-        let behind = ghost.committed.partition_point(|old| old.batch.base_offset < from);
+        let behind = committed_log.committed.partition_point(|old| old.batch.base_offset < from);
         // Search the committed log backwards for a batch that the consumer skipped. The search normally stops at a
         // batch that the consumer received. If the partition has lost committed records, new batches have reused their
         // offsets, so the search continues at least to the lowest reused offset.
-        let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
+        let below = if lost { committed_log.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
-            let batch = &ghost.committed.get(index).expect("the index is below the length").batch;
+            let batch = &committed_log.committed.get(index).expect("the index is below the length").batch;
             let is_cleaned = life.is_some_and(|life| life.cleaned.contains_key(batch));
             if batch.base_offset >= begin && (is_cleaned || self.is_left_out(batch)) {
                 continue;
@@ -297,17 +301,20 @@ impl Reader {
 
 /// Returns the offset of the first committed record that neither DeleteRecords nor retention has deleted. Transaction
 /// markers are ignored.
-fn first_record(ghost: &CommittedLog) -> Option<Offset> {
-    let mut batches = ghost.committed.iter().map(|committed| &committed.batch);
-    let first = batches.find(|batch| !batch.is_control && batch.last_offset >= ghost.deleted)?;
-    Some(first.base_offset.max(ghost.deleted))
+fn first_record(committed_log: &CommittedLog) -> Option<Offset> {
+    let mut batches = committed_log.committed.iter().map(|committed| &committed.batch);
+    let first = batches.find(|batch| !batch.is_control && batch.last_offset >= committed_log.deleted)?;
+    Some(first.base_offset.max(committed_log.deleted))
 }
 
 /// Returns whether a batch that a consumer has read is still committed. The offset, CRC and leader epoch must all
 /// match.
-pub(in crate::observers::checkers) fn is_committed(batch: &RecordBatch, ghost: &CommittedLog) -> bool {
+pub(in crate::observers::checkers) fn is_committed(
+    batch: &RecordBatch,
+    committed_log: &CommittedLog,
+) -> bool {
     let header = &batch.header;
-    ghost
+    committed_log
         .committed_at(header.base_offset)
         .is_some_and(|old| (old.batch.crc, old.batch.epoch) == (header.crc, header.partition_leader_epoch))
 }
@@ -315,10 +322,13 @@ pub(in crate::observers::checkers) fn is_committed(batch: &RecordBatch, ghost: &
 /// Returns whether offset `gap` was reused within one leader epoch. This can happen after at least
 /// `min.insync.replicas` machines lose a record in a power loss. The new record then has the same offset and epoch as
 /// the lost one, so a consumer cannot tell them apart.
-fn is_reused_in_same_epoch(gap: Offset, ghost: &CommittedLog) -> bool {
-    let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
+fn is_reused_in_same_epoch(gap: Offset, committed_log: &CommittedLog) -> bool {
+    let Some(now) = committed_log.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
-    ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
+    committed_log
+        .lost
+        .iter()
+        .any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
 }
 
 /// Returns whether the node is a consumer with `isolation.level=read_committed`. The `no-silent-gap` checker reports no
@@ -333,15 +343,15 @@ fn report(
     from: Offset,
     skipped_offset: Offset,
     kept_position: bool,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    if is_reused_in_same_epoch(skipped_offset, ghost) || reads_committed(context.nodes, node) {
+    if is_reused_in_same_epoch(skipped_offset, committed_log) || reads_committed(context.nodes, node) {
         return;
     }
     let consumer = context.nodes.name(node).to_owned();
-    let partition = ghost.partition;
-    let skipped_record = match ghost.committed_at(skipped_offset) {
+    let partition = committed_log.partition;
+    let skipped_record = match committed_log.committed_at(skipped_offset) {
         Some(committed) => {
             format!(
                 "{record} (offset {skipped_offset})",
@@ -350,7 +360,7 @@ fn report(
         }
         None => format!("the record at offset {skipped_offset}"),
     };
-    context.find(&INFO, ghost, skipped_offset, || {
+    context.find(&INFO, committed_log, skipped_offset, || {
         let mut lines = vec![format!(
             "{partition}: {consumer} continues to read at offset {from} and skips {skipped_record}, without \
              an error or a position reset."

@@ -37,24 +37,24 @@ pub(in crate::observers::checkers) fn on_delivery(
     }
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return None };
     let mut differs = None;
-    let ghost = history.ghost_mut(*partition);
+    let committed_log = history.committed_log_mut(*partition);
     for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
         let header = &batch.header;
         let read =
             Read { base_offset: header.base_offset, last_offset: header.last_offset(), crc: header.crc };
-        let place = ghost.reads.partition_point(|old| old.last_offset < read.base_offset);
-        match ghost.reads.get(place) {
+        let place = committed_log.reads.partition_point(|old| old.last_offset < read.base_offset);
+        match committed_log.reads.get(place) {
             Some(old) if *old == read => continue,
             Some(old) if old.base_offset <= read.last_offset => {
                 let old = *old;
-                let mut after = ghost.reads.split_off(place);
+                let mut after = committed_log.reads.split_off(place);
                 after.retain(|old| old.base_offset > read.last_offset);
-                ghost.reads.push(read);
-                ghost.reads.extend(after);
+                committed_log.reads.push(read);
+                committed_log.reads.extend(after);
                 differs.get_or_insert(read.base_offset);
-                report(node, old, read, ghost, context);
+                report(node, old, read, committed_log, context);
             }
-            _ => ghost.reads.insert(place, read),
+            _ => committed_log.reads.insert(place, read),
         }
     }
     differs
@@ -68,12 +68,12 @@ fn acked_twice(
     history: &History,
     context: &mut Context<'_>,
 ) {
-    let Some(ghost) = history.get(partition) else { return };
-    let Some(seen) = ghost.replica_of(broker) else { return };
+    let Some(committed_log) = history.get(partition) else { return };
+    let Some(seen) = committed_log.replica_of(broker) else { return };
     // Skip the check if the leader has truncated this offset since the record was sent. The acknowledgement to the
     // producer may have been delayed, so the offset may hold a different batch by now.
     let since = context.ledger.get(send).map(|entry| entry.at);
-    if since.is_some_and(|since| ghost.cut_as_leader(seen.node, offset, since).is_some()) {
+    if since.is_some_and(|since| committed_log.cut_as_leader(seen.node, offset, since).is_some()) {
         return;
     }
     let Some(batch) = find(&seen.batches, offset).copied() else { return };
@@ -84,7 +84,7 @@ fn acked_twice(
         return;
     };
     let (first_record, second_record) = (other.name(), context.ledger.get(send).map(|entry| entry.name()));
-    context.find(&INFO, ghost, offset, || {
+    context.find(&INFO, committed_log, offset, || {
         let second_record = second_record.map_or_else(String::new, |name| name.to_string());
         vec![format!(
             "{partition}: two different records, {first_record} and {second_record}, were both acknowledged \
@@ -93,27 +93,28 @@ fn acked_twice(
     });
 }
 
-fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &mut Context<'_>) {
+fn report(node: NodeId, old: Read, read: Read, committed_log: &CommittedLog, context: &mut Context<'_>) {
     // Two reads of one offset may differ if the earlier record was lost. The loss must be one that the settings allow,
     // such as an unclean election.
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
-    let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
+    let declared =
+        committed_log.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
     // Two reads of one offset may also differ if either came from a deposed leader after an unclean election.
     let was_committed = |read: Read| {
         let is_it = |batch: &BatchInfo| batch.base_offset == read.base_offset && batch.crc == read.crc;
-        ghost.committed_at(read.base_offset).is_some_and(|one| is_it(&one.batch))
-            || ghost.lost.iter().any(|(one, _)| is_it(&one.batch))
+        committed_log.committed_at(read.base_offset).is_some_and(|one| is_it(&one.batch))
+            || committed_log.lost.iter().any(|(one, _)| is_it(&one.batch))
     };
-    let deposed = ghost.unclean.is_some() && !(was_committed(old) && was_committed(read));
+    let deposed = committed_log.unclean.is_some() && !(was_committed(old) && was_committed(read));
     // Two reads of one offset may also differ if DeleteRecords or retention has deleted the record of the earlier read.
     // A crash may leave the log without that record, and a new record may then be written at the same offset.
-    let deleted = old.last_offset < ghost.deleted;
-    if declared || deposed || deleted || ghost.declared_at(offset).is_some() {
+    let deleted = old.last_offset < committed_log.deleted;
+    if declared || deposed || deleted || committed_log.declared_at(offset).is_some() {
         return;
     }
-    let (consumer, partition) = (context.nodes.name(node).to_owned(), ghost.partition);
-    context.find(&INFO, ghost, offset, || {
+    let (consumer, partition) = (context.nodes.name(node).to_owned(), committed_log.partition);
+    context.find(&INFO, committed_log, offset, || {
         vec![format!(
             "{partition}: {consumer} read a different record at offset {offset} than an earlier read returned."
         )]

@@ -29,14 +29,14 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn on_state(
     change: &StateChange,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     if !is_broken(change) {
         return;
     }
     let StateChange { partition, controller_epoch, newest_controller, .. } = change;
-    context.find(&INFO, ghost, ghost.committed_end(), || {
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
         vec![format!(
             "{partition}: the controller of epoch {controller_epoch} wrote the partition state \
                  after the controller of epoch {newest_controller} was elected."
@@ -75,13 +75,15 @@ impl AcceptedRequests {
             all.resize(all.len().max(index + 1), AcceptedRequest::default());
             let before = std::mem::replace(&mut all[index], now);
             let partition = history.partitions().next();
-            let Some(ghost) = partition.and_then(|partition| history.get(partition)) else { continue };
+            let Some(committed_log) = partition.and_then(|partition| history.get(partition)) else {
+                continue;
+            };
             if count > 0 {
-                own_orders::on_order(node, broker, ghost, context);
+                own_orders::on_order(node, broker, committed_log, context);
             }
             if before.life == now.life && now.to < before.to {
                 let broker_name = context.nodes.name(node).to_owned();
-                context.find(&INFO, ghost, ghost.committed_end(), || {
+                context.find(&INFO, committed_log, committed_log.committed_end(), || {
                     vec![format!(
                         "{broker_name} accepts a request with controller epoch {old_epoch}, although it has \
                          already accepted a request with the newer controller epoch {new_epoch}.",

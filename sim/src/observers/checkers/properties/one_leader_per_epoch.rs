@@ -20,10 +20,10 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let seen = &ghost.replicas[change.index];
+    let seen = &committed_log.replicas[change.index];
     // Check only the batches that a leader has appended. Skip a replica that has only just become leader: after a
     // broker restart, all the old batches in its log look newly appended to the checkers.
     if seen.role != Role::Leader || change.role_changed {
@@ -31,17 +31,17 @@ pub(in crate::observers::checkers) fn on_change(
     }
     let Some(first) = seen.batches.get(change.kept) else { return };
     let (epoch, base) = (seen.leader_epoch, first.base_offset);
-    match ghost.appenders.iter().rev().find(|(known, _)| *known == epoch) {
-        None => ghost.appenders.push((epoch, change.node)),
+    match committed_log.appenders.iter().rev().find(|(known, _)| *known == epoch) {
+        None => committed_log.appenders.push((epoch, change.node)),
         Some((_, node)) if *node == change.node => {}
         Some((_, other)) => {
             let (first_broker, second_broker) =
                 (context.nodes.name(*other).to_owned(), context.nodes.name(change.node).to_owned());
-            context.find(&INFO, ghost, base, || {
+            context.find(&INFO, committed_log, base, || {
                 vec![format!(
                     "{partition}: both {first_broker} and {second_broker} have appended as leader in epoch \
                      {epoch}.",
-                    partition = ghost.partition
+                    partition = committed_log.partition
                 )]
             });
         }

@@ -76,14 +76,14 @@ impl OneMemberPerInstance {
             _ => None,
         };
         let Some((other, _)) = wrong else { return };
-        let Some(ghost) =
+        let Some(committed_log) =
             crate::observers::checkers::memory::groups_seen::offsets_partition(history, nodes, &group.name)
         else {
             return;
         };
         // Do not report a violation if `__consumer_offsets` has lost records in an unclean election or a power loss.
         // The record with the latest member id may be among the lost records.
-        if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
+        if committed_log.lost.iter().any(|(_, declared)| declared.is_some()) {
             return;
         }
         let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(other));
@@ -102,7 +102,7 @@ impl OneMemberPerInstance {
                 )
             }
         };
-        context.find(&INFO, ghost, Offset(i64::from(node.0)), || vec![line]);
+        context.find(&INFO, committed_log, Offset(i64::from(node.0)), || vec![line]);
     }
 }
 

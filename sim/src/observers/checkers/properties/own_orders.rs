@@ -28,13 +28,13 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::observers::checkers) fn on_order(
     node: NodeId,
     broker: &Broker,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     let order = broker.carried_out();
     let Some((earlier_epoch, current_epoch)) = problem(&order) else { return };
     let broker_name = context.nodes.name(node).to_owned();
-    context.find(&INFO, ghost, ghost.committed_end(), || {
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
         vec![format!(
             "{broker_name} has broker epoch {current_epoch}, but applies a controller request that was meant \
              for its earlier broker epoch {earlier_epoch}."

@@ -26,55 +26,56 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if !context.in_force(&INFO) {
         return;
     }
     let from = change.kept;
-    for index in from..ghost.replicas[change.index].batches.len() {
-        let batches = &ghost.replicas[change.index].batches;
+    for index in from..committed_log.replicas[change.index].batches.len() {
+        let batches = &committed_log.replicas[change.index].batches;
         let link = link(batches, index, change.node);
-        // Look for a known batch with the same offset and leader epoch. `ghost.links` is a sorted list of all batches
-        // that any replica has had. The lookup is fast, because appended batches nearly always belong near the end of
-        // the list.
-        let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
-        let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
+        // Look for a known batch with the same offset and leader epoch. `committed_log.links` is a sorted list of all
+        // batches that any replica has had. The lookup is fast, because appended batches nearly always belong near the
+        // end of the list.
+        let place = committed_log.links.partition_point(|known| key(&known.batch) < key(&link.batch));
+        let known =
+            committed_log.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
         match known {
-            None => ghost.links.insert(place, link),
+            None => committed_log.links.insert(place, link),
             Some(known) if agree(&known, &link) => {}
             // Two replicas have the same batch, but different batches before it. That is allowed if DeleteRecords or
             // retention has deleted the earlier offsets. One replica may not know of the deletion yet.
-            Some(known) if known.batch == link.batch && key(&link.batch).0 <= ghost.deleted => {}
+            Some(known) if known.batch == link.batch && key(&link.batch).0 <= committed_log.deleted => {}
             // Two different batches may have the same offset and leader epoch in two cases, which are not violations:
             // - A leader lost its log in a power loss, and then became leader in the same epoch again.
             // - A broker's replica was deleted, so the broker forgot the newer epochs. The broker then accepted a
             //   delayed request to become leader in an old epoch.
             Some(known)
-                if ghost.is_lost_to_power(&known.batch)
-                    || ghost.was_deleted(known.node, known.batch.epoch) =>
+                if committed_log.is_lost_to_power(&known.batch)
+                    || committed_log.was_deleted(known.node, known.batch.epoch) =>
             {
-                if !ghost.given_anew.contains(&key(&link.batch)) {
-                    ghost.given_anew.push(key(&link.batch));
+                if !committed_log.given_anew.contains(&key(&link.batch)) {
+                    committed_log.given_anew.push(key(&link.batch));
                 }
             }
             Some(known) => {
                 let (broker, other_broker) =
                     (context.nodes.name(known.node).to_owned(), context.nodes.name(change.node).to_owned());
                 let (offset, epoch) = key(&link.batch);
-                context.find(&INFO, ghost, offset, || {
+                context.find(&INFO, committed_log, offset, || {
                     if broker == other_broker {
                         return vec![format!(
                             "{partition}: {broker} has stored offset {offset} a second time in leader epoch {epoch}. \
                              The batch at that offset, or the batch before it, differs from the first time.",
-                            partition = ghost.partition
+                            partition = committed_log.partition
                         )];
                     }
                     vec![format!(
                         "{partition}: {broker} and {other_broker} both have offset {offset} in leader epoch {epoch}, \
                          but their logs differ at that offset or in the preceding batch.",
-                        partition = ghost.partition
+                        partition = committed_log.partition
                     )]
                 });
             }

@@ -35,31 +35,31 @@ pub(in crate::observers::checkers) fn on_delivery(
     if !context.ledger.keeps_order(node) {
         return;
     }
-    let ghost = history.ghost_mut(*partition);
+    let committed_log = history.committed_log_mut(*partition);
     // Find the record's position in the list of acknowledged records. The list is in `send()` order across all
     // producers, so the position is usually at or near the end.
-    let place = ghost.sent.partition_point(|(_, known, _)| known < send);
+    let place = committed_log.sent.partition_point(|(_, known, _)| known < send);
     let same = |(producer, _, _): &(NodeId, SendId, Offset)| *producer == node;
-    let before = (0..place).rev().filter_map(|index| ghost.sent.get(index).copied()).find(same);
-    let after = ghost.sent.iter_from(place).copied().find(same);
-    ghost.sent.insert(place, (node, *send, *offset));
-    if ghost.sent.len().is_multiple_of(PRUNE_EVERY) {
-        prune_sent(ghost, context.ledger);
+    let before = (0..place).rev().filter_map(|index| committed_log.sent.get(index).copied()).find(same);
+    let after = committed_log.sent.iter_from(place).copied().find(same);
+    committed_log.sent.insert(place, (node, *send, *offset));
+    if committed_log.sent.len().is_multiple_of(PRUNE_EVERY) {
+        prune_sent(committed_log, context.ledger);
     }
-    let ghost = &*ghost;
+    let committed_log = &*committed_log;
     for (neighbour, is_earlier) in [(before, true), (after, false)] {
         let Some((_, other, at)) = neighbour else { continue };
         let in_order = if is_earlier { at < *offset } else { at > *offset };
         // Check the order of two records only if some replica's log contains both. A deposed leader may have
         // acknowledged a record and then lost it, and a lost record has no order relative to later records.
-        if in_order || !are_in_one_log(other, *send, ghost, context) {
+        if in_order || !are_in_one_log(other, *send, committed_log, context) {
             continue;
         }
         let (earlier, later) = if is_earlier { (other, *send) } else { (*send, other) };
         let name = |send| context.ledger.get(send).map_or("a record".into(), |entry| entry.name());
         let (earlier_record, later_record) = (name(earlier), name(later));
         let producer = context.nodes.name(node).to_owned();
-        context.find(&INFO, ghost, *offset, || {
+        context.find(&INFO, committed_log, *offset, || {
             vec![format!(
                 "{partition}: {producer} sent {earlier_record} before {later_record}, but the log has them \
                  in reverse order."
@@ -72,15 +72,15 @@ pub(in crate::observers::checkers) fn on_delivery(
 pub(in crate::observers::checkers) fn on_external_batches(
     node: NodeId,
     [earlier, later]: [BatchInfo; 2],
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    if earlier.base_offset <= later.base_offset || !has_both(ghost, &earlier, &later) {
+    if earlier.base_offset <= later.base_offset || !has_both(committed_log, &earlier, &later) {
         return;
     }
-    let (partition, producer) = (ghost.partition, context.nodes.name(node).to_owned());
+    let (partition, producer) = (committed_log.partition, context.nodes.name(node).to_owned());
     let (earlier_offset, later_offset) = (earlier.base_offset, later.base_offset);
-    context.find(&INFO, ghost, later_offset, || {
+    context.find(&INFO, committed_log, later_offset, || {
         vec![format!(
             "{partition}: {producer} sent the batch at offset {earlier_offset} before the batch at offset \
              {later_offset}."
@@ -96,8 +96,8 @@ const PRUNE_EVERY: usize = 128;
 ///
 /// The check compares a record only with its two neighbours in the producer's `send()` order. It therefore needs only
 /// one acknowledged record from before the producer's oldest pending `send()`: the last one.
-fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
-    let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
+fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
+    let producers: BTreeSet<NodeId> = committed_log.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
         first_open.entry(send.producer).or_insert(send.id);
@@ -108,7 +108,7 @@ fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
         }
     }
     let mut last_settled: BTreeMap<NodeId, SendId> = BTreeMap::new();
-    for (producer, send, _) in ghost.sent.iter() {
+    for (producer, send, _) in committed_log.sent.iter() {
         if first_open.get(producer).is_none_or(|open| send < open) {
             last_settled.insert(*producer, *send);
         }
@@ -116,20 +116,20 @@ fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     let is_of_use = |(producer, send, _): &&(NodeId, SendId, Offset)| {
         last_settled.get(producer).is_none_or(|settled| send >= settled)
     };
-    ghost.sent = ghost.sent.iter().filter(is_of_use).copied().collect();
+    committed_log.sent = committed_log.sent.iter().filter(is_of_use).copied().collect();
 }
 
 /// Returns whether the records of the two `send()` calls `one` and `two` are both in the log of a single replica.
-fn are_in_one_log(one: SendId, two: SendId, ghost: &CommittedLog, context: &Context<'_>) -> bool {
+fn are_in_one_log(one: SendId, two: SendId, committed_log: &CommittedLog, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
-    has_both(ghost, &one, &two)
+    has_both(committed_log, &one, &two)
 }
 
 /// Returns whether two batches are both in the log of a single replica.
-fn has_both(ghost: &CommittedLog, one: &BatchInfo, two: &BatchInfo) -> bool {
+fn has_both(committed_log: &CommittedLog, one: &BatchInfo, two: &BatchInfo) -> bool {
     let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
-    ghost.replicas.iter().any(|seen| holds(&seen.batches, one) && holds(&seen.batches, two))
+    committed_log.replicas.iter().any(|seen| holds(&seen.batches, one) && holds(&seen.batches, two))
 }
 
 #[cfg(test)]
@@ -145,7 +145,7 @@ mod tests {
         // The test makes nine `send()` calls: producer 1 makes the odd-numbered calls, and producer 2 the even-numbered
         // ones. All calls except call 6 are acknowledged.
         let partition = TopicPartition::new("orders", 0);
-        let (mut ghost, mut ledger) = (CommittedLog::new(partition), Ledger::default());
+        let (mut committed_log, mut ledger) = (CommittedLog::new(partition), Ledger::default());
         for id in 1..10 {
             let (producer, send) = (NodeId(2 - id as u16 % 2), SendId(id));
             let handed = Handed::Records { send, partition, record: RecordName::Bytes(1), count: 1 };
@@ -154,10 +154,10 @@ mod tests {
                 let acked =
                     Delivery::Acked { send, partition, base_offset: None, broker: kafka::ids::BrokerId(1) };
                 ledger.on_delivery(producer, &acked, Time::ZERO, &History::default());
-                ghost.sent.push((producer, send, Offset(id as i64)));
+                committed_log.sent.push((producer, send, Offset(id as i64)));
             }
         }
-        prune_sent(&mut ghost, &ledger);
-        assert!(ghost.sent.iter().map(|(_, send, _)| send.0).eq([4, 8, 9]));
+        prune_sent(&mut committed_log, &ledger);
+        assert!(committed_log.sent.iter().map(|(_, send, _)| send.0).eq([4, 8, 9]));
     }
 }

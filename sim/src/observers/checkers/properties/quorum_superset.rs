@@ -22,22 +22,23 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          itself and waits for the write",
 };
 
-pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
-    report(problem(ghost, context), ghost, context);
+    report(problem(committed_log, context), committed_log, context);
 }
 
-fn report(problem: Option<(usize, String)>, ghost: &CommittedLog, context: &mut Context<'_>) {
+fn report(problem: Option<(usize, String)>, committed_log: &CommittedLog, context: &mut Context<'_>) {
     if let Some((index, candidate)) = problem {
-        let (node, offset) = (ghost.replicas[index].node, ghost.replicas[index].high_watermark);
+        let (node, offset) =
+            (committed_log.replicas[index].node, committed_log.replicas[index].high_watermark);
         let leader = context.nodes.name(node).to_owned();
-        context.find(&INFO, ghost, offset, || {
+        context.find(&INFO, committed_log, offset, || {
             vec![format!(
                 "{partition}: {candidate} is in the controller's ISR and may be elected, but leader {leader} commits \
                  records without waiting for that replica.",
-                partition = ghost.partition
+                partition = committed_log.partition
             )]
         });
     }
@@ -47,35 +48,38 @@ fn report(problem: Option<(usize, String)>, ghost: &CommittedLog, context: &mut 
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
-    if context.in_force(&INFO) && ghost.current_leader() == Some(change.index) {
-        report(problem_of(change.index, view, ghost, context), ghost, context);
+    if context.in_force(&INFO) && committed_log.current_leader() == Some(change.index) {
+        report(problem_of(change.index, view, committed_log, context), committed_log, context);
     }
 }
 
 /// Looks for a member of the controller's ISR that the current leader ignores when it advances the high watermark.
 /// Returns the leader's index and that member's name.
 pub(in crate::observers::checkers) fn problem(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, String)> {
-    let index = ghost.current_leader()?;
-    let view = context.nodes.replica(context.nodes.broker(ghost.replicas[index].node)?, ghost.partition)?;
-    problem_of(index, &view, ghost, context)
+    let index = committed_log.current_leader()?;
+    let view = context
+        .nodes
+        .replica(context.nodes.broker(committed_log.replicas[index].node)?, committed_log.partition)?;
+    problem_of(index, &view, committed_log, context)
 }
 
 fn problem_of(
     index: usize,
     view: &ReplicaView<'_>,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, String)> {
     if view.isr.len() < view.min_insync_replicas {
         return None;
     }
-    let outside = ghost.state.as_ref()?.isr.iter().find(|member| !view.maximal_isr.contains(member))?;
+    let outside =
+        committed_log.state.as_ref()?.isr.iter().find(|member| !view.maximal_isr.contains(member))?;
     let node = context.nodes.broker_node(*outside)?;
     Some((index, context.nodes.name(node).to_owned()))
 }

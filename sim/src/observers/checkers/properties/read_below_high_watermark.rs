@@ -26,7 +26,7 @@ pub(in crate::observers::checkers) fn on_delivery(
     context: &mut Context<'_>,
 ) {
     let Delivery::Polled { partition, batches, high_watermark, broker, .. } = delivery else { return };
-    let Some(ghost) = history.get(*partition) else { return };
+    let Some(committed_log) = history.get(*partition) else { return };
     let Some(last) = batches.last().filter(|last| last.header.last_offset() >= *high_watermark) else {
         return;
     };
@@ -34,7 +34,7 @@ pub(in crate::observers::checkers) fn on_delivery(
     let broker_name =
         context.nodes.broker_node(*broker).map_or("a broker", |node| context.nodes.name(node)).to_owned();
     let consumer = context.nodes.name(node).to_owned();
-    context.find(&INFO, ghost, offset, || {
+    context.find(&INFO, committed_log, offset, || {
         vec![format!(
             "{partition}: {broker_name} returned offset {offset} to {consumer} while its high watermark was \
              {high_watermark}."

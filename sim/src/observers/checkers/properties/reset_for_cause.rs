@@ -87,16 +87,20 @@ impl ResetForCause {
     /// Finds the consumer positions that became invalid when a replica changed its role, truncated its log or raised
     /// its log start offset. A later reset of those positions is not reported as a violation.
     #[inline]
-    pub(in crate::observers::checkers) fn on_change(&mut self, change: &Change, ghost: &CommittedLog) {
+    pub(in crate::observers::checkers) fn on_change(
+        &mut self,
+        change: &Change,
+        committed_log: &CommittedLog,
+    ) {
         let moved = change.role_changed || change.cut || change.start_rose;
         if !moved || self.readers.is_empty() {
             return;
         }
-        let seen = &ghost.replicas[change.index];
-        if !may_be_leader(seen, ghost) {
+        let seen = &committed_log.replicas[change.index];
+        if !may_be_leader(seen, committed_log) {
             return;
         }
-        let of_this = |reader: &((NodeId, TopicPartition), Reader)| reader.0.1 == ghost.partition;
+        let of_this = |reader: &((NodeId, TopicPartition), Reader)| reader.0.1 == committed_log.partition;
         let all = self.readers.iter().map(|(key, reader)| (*key, *reader));
         let left: Vec<_> = all
             .filter(of_this)
@@ -117,10 +121,10 @@ impl ResetForCause {
         let (partition, from) = match delivery {
             Delivery::Polled { partition, position, batches, .. } => {
                 let Some(last) = batches.last() else { return };
-                let Some(ghost) = history.get(*partition) else { return };
+                let Some(committed_log) = history.get(*partition) else { return };
                 let last = (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
                 let reader = Reader { position: *position, last, has_cause: false };
-                let reader = Reader { has_cause: has_cause(&reader, ghost), ..reader };
+                let reader = Reader { has_cause: has_cause(&reader, committed_log), ..reader };
                 Arc::make_mut(&mut self.readers).insert((node, *partition), reader);
                 return;
             }
@@ -134,10 +138,10 @@ impl ResetForCause {
         };
         let reader = self.readers.get(&(node, partition)).copied();
         self.forget(node, partition);
-        let (Some(reader), Some(ghost)) = (reader, history.get(partition)) else { return };
+        let (Some(reader), Some(committed_log)) = (reader, history.get(partition)) else { return };
         if is_broken(&reader, from) {
             let name = context.nodes.name(node).to_owned();
-            context.find(&INFO, ghost, from, || {
+            context.find(&INFO, committed_log, from, || {
                 vec![format!(
                     "{partition}: the position of consumer {name} was reset, although that position (offset \
                      {from}) was valid on every leader."
@@ -155,15 +159,19 @@ pub(in crate::observers::checkers) fn is_broken(reader: &Reader, from: Offset) -
 
 /// Returns whether the log of a current or former leader justifies a reset of the consumer's position. Such a log ends
 /// before the position, or lacks the last batch that the consumer read.
-pub(in crate::observers::checkers) fn has_cause(reader: &Reader, ghost: &CommittedLog) -> bool {
-    ghost.replicas.iter().any(|seen| may_be_leader(seen, ghost) && !has_position(seen, reader))
+pub(in crate::observers::checkers) fn has_cause(reader: &Reader, committed_log: &CommittedLog) -> bool {
+    committed_log
+        .replicas
+        .iter()
+        .any(|seen| may_be_leader(seen, committed_log) && !has_position(seen, reader))
 }
 
 /// Returns whether a consumer may treat this replica as the leader: its broker is alive, and it is the leader or has
 /// appended records as the leader.
-fn may_be_leader(seen: &Seen, ghost: &CommittedLog) -> bool {
+fn may_be_leader(seen: &Seen, committed_log: &CommittedLog) -> bool {
     seen.alive
-        && (seen.role == Role::Leader || ghost.appenders.iter().any(|(_, appender)| *appender == seen.node))
+        && (seen.role == Role::Leader
+            || committed_log.appenders.iter().any(|(_, appender)| *appender == seen.node))
 }
 
 /// Returns whether a replica's log has the last batch that the consumer read, and reaches the consumer's position.

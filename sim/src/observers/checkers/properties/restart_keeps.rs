@@ -31,16 +31,16 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     let Some(lost) = change.lost_over_restart else { return };
     let broker = context.nodes.name(change.node).to_owned();
-    context.find(&INFO, ghost, lost.base_offset, || {
+    context.find(&INFO, committed_log, lost.base_offset, || {
         vec![format!(
             "{partition}: the record at offset {offset} was safely on the disk of {broker}, but is missing \
              after the broker's restart.",
-            partition = ghost.partition,
+            partition = committed_log.partition,
             offset = lost.base_offset
         )]
     });

@@ -31,16 +31,17 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);
-    let gets_markers = |ghost: &CommittedLog| {
-        ghost.partition.topic.name() == OFFSETS_TOPIC
-            || ledger
-                .sends()
-                .any(|send| send.partition == ghost.partition && ledger.transactions.of(send.id).is_some())
+    let gets_markers = |committed_log: &CommittedLog| {
+        committed_log.partition.topic.name() == OFFSETS_TOPIC
+            || ledger.sends().any(|send| {
+                send.partition == committed_log.partition && ledger.transactions.of(send.id).is_some()
+            })
     };
     // A transaction cannot end while the ISR of one of its partitions is smaller than `min.insync.replicas`. The
     // transaction marker is written with acks=all, and the coordinator retries it for as long as it gets
     // NOT_ENOUGH_REPLICAS.
-    let refuses_markers = |ghost: &CommittedLog| is_below_minimum(ghost, nodes) && gets_markers(ghost);
+    let refuses_markers =
+        |committed_log: &CommittedLog| is_below_minimum(committed_log, nodes) && gets_markers(committed_log);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
         // A `send()` call to a deleted topic blocks, and the same producer's later calls may wait behind it. Do not
@@ -51,17 +52,20 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         if blocked.contains(&send.producer) && ledger.may_block(send, context.at) {
             continue;
         }
-        let Some(ghost) = history.get(send.partition) else { continue };
+        let Some(committed_log) = history.get(send.partition) else { continue };
         if nodes.slot(send.producer).status != Status::Up || knows_nobody(send.producer, nodes) {
             continue;
         }
-        if send.acks == Acks::All && is_below_minimum(ghost, nodes) {
+        if send.acks == Acks::All && is_below_minimum(committed_log, nodes) {
             continue;
         }
         // A transactional `send()` waits until the transaction coordinator has ended the previous transaction and added
         // the partition to the new one. Do not report the `send()` as stuck if the coordinator cannot do that.
-        let can_end =
-            || history.ghosts().all(|ghost| ghost.current_leader().is_some() && !refuses_markers(ghost));
+        let can_end = || {
+            history.committed_logs().all(|committed_log| {
+                committed_log.current_leader().is_some() && !refuses_markers(committed_log)
+            })
+        };
         if ledger.transactions.of(send.id).is_some() && !(coordinators_can_write(history, nodes) && can_end())
         {
             continue;
@@ -74,6 +78,6 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             partition = send.partition,
             producer = nodes.name(send.producer)
         );
-        context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
+        context.find(&INFO, committed_log, Offset::ZERO, || vec![line]);
     }
 }

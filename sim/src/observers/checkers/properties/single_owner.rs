@@ -52,7 +52,7 @@ pub(in crate::observers::checkers) fn on_delivery(
         let Some((other, _)) = unfenced.iter().find(|(other, member)| *other != node && owns(member)) else {
             continue;
         };
-        let Some(ghost) = history.get(*partition) else { continue };
+        let Some(committed_log) = history.get(*partition) else { continue };
         let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(*other));
         let line = format!(
             "{partition}: both {consumer_name} and {other_consumer} own the partition in generation \
@@ -60,7 +60,7 @@ pub(in crate::observers::checkers) fn on_delivery(
             generation = group.generation,
             group_id = group.name
         );
-        context.find(&INFO, ghost, Offset(i64::from(group.generation)), || vec![line]);
+        context.find(&INFO, committed_log, Offset(i64::from(group.generation)), || vec![line]);
     }
 }
 

@@ -26,14 +26,21 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// Returns whether every partition of `__transaction_state` has a leader and a large enough ISR.
 pub(in crate::observers::checkers) fn coordinators_can_write(history: &History, nodes: &Nodes) -> bool {
-    let mut own = history.ghosts().filter(|ghost| ghost.partition.topic.name() == TRANSACTION_STATE_TOPIC);
-    own.all(|ghost| ghost.current_leader().is_some() && !is_below_minimum(ghost, nodes))
+    let mut own = history
+        .committed_logs()
+        .filter(|committed_log| committed_log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
+    own.all(|committed_log| {
+        committed_log.current_leader().is_some() && !is_below_minimum(committed_log, nodes)
+    })
 }
 
 /// Returns the last stable offset of the partition's current leader, if there is one.
-pub(in crate::observers::checkers) fn last_stable(ghost: &CommittedLog, nodes: &Nodes) -> Option<Offset> {
-    let leader = &ghost.replicas[ghost.current_leader()?];
-    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition))?;
+pub(in crate::observers::checkers) fn last_stable(
+    committed_log: &CommittedLog,
+    nodes: &Nodes,
+) -> Option<Offset> {
+    let leader = &committed_log.replicas[committed_log.current_leader()?];
+    let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, committed_log.partition))?;
     Some(view.log.last_stable_offset(view.high_watermark))
 }
 
@@ -43,18 +50,22 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
     if transactions.with_open().any(is_up) || !coordinators_can_write(history, nodes) {
         return;
     }
-    for ghost in history.ghosts() {
-        let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
-        let Some(stable) = last_stable(ghost, nodes).filter(|stable| *stable < leader.high_watermark) else {
+    for committed_log in history.committed_logs() {
+        let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) else {
+            continue;
+        };
+        let Some(stable) = last_stable(committed_log, nodes).filter(|stable| *stable < leader.high_watermark)
+        else {
             continue;
         };
         // A transaction marker cannot be written while the ISR is smaller than `min.insync.replicas`. An open
         // transaction does not count as hanging during that time.
-        if is_below_minimum(ghost, nodes) {
+        if is_below_minimum(committed_log, nodes) {
             continue;
         }
         // The checkers cannot see whether an external client is still working on its transaction.
-        let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
+        let view =
+            nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, committed_log.partition));
         let is_external =
             |(producer, _, first)| first <= stable && transactions.is_external_producer(producer);
         if view.is_some_and(|view| view.log.open_transactions().any(is_external)) {
@@ -63,10 +74,10 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         let line = format!(
             "{partition}: a transaction that starts at offset {last_stable_offset} never ends. \
              read_committed consumers stop there, although the high watermark is {high_watermark}.",
-            partition = ghost.partition,
+            partition = committed_log.partition,
             last_stable_offset = stable,
             high_watermark = leader.high_watermark
         );
-        context.find(&INFO, ghost, stable, || vec![line]);
+        context.find(&INFO, committed_log, stable, || vec![line]);
     }
 }

@@ -34,10 +34,10 @@ impl StableOffsetMonotone {
         &mut self,
         change: &Change,
         view: &ReplicaView<'_>,
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         context: &mut Context<'_>,
     ) {
-        self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
+        self.on_offset(change, view.log.last_stable_offset(view.high_watermark), committed_log, context);
     }
 
     /// Checks that a leader's new last stable offset (`now`) is not lower than its previous one.
@@ -46,10 +46,10 @@ impl StableOffsetMonotone {
         &mut self,
         change: &Change,
         now: Offset,
-        ghost: &CommittedLog,
+        committed_log: &CommittedLog,
         context: &mut Context<'_>,
     ) {
-        let (key, seen) = ((ghost.partition, change.node), &ghost.replicas[change.index]);
+        let (key, seen) = ((committed_log.partition, change.node), &committed_log.replicas[change.index]);
         let is_held_back = seen.role == Role::Leader && now < seen.high_watermark;
         let before = match self.held_back.contains_key(&key) || is_held_back {
             false => None,
@@ -64,10 +64,10 @@ impl StableOffsetMonotone {
             let line = format!(
                 "{partition}: the last stable offset of the leader {broker} decreased from {before} to {now} \
                  in leader epoch {epoch}.",
-                partition = ghost.partition,
+                partition = committed_log.partition,
                 epoch = seen.leader_epoch
             );
-            context.find(&INFO, ghost, now, || vec![line]);
+            context.find(&INFO, committed_log, now, || vec![line]);
         }
     }
 }

@@ -25,27 +25,27 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[inline]
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     ever_deleted: Offset,
     context: &mut Context<'_>,
 ) {
-    if !change.start_rose || !is_broken(ghost, change.index, ever_deleted) {
+    if !change.start_rose || !is_broken(committed_log, change.index, ever_deleted) {
         return;
     }
-    let (start, requested_offset) = (ghost.replicas[change.index].start, ghost.ordered);
+    let (start, requested_offset) = (committed_log.replicas[change.index].start, committed_log.ordered);
     let broker = context.nodes.name(change.node).to_owned();
-    context.find(&INFO, ghost, start, || {
+    context.find(&INFO, committed_log, start, || {
         vec![format!(
             "{partition}: the log of {broker} starts at offset {start}, but the operator only requested the \
              deletion of records below offset {requested_offset}.",
-            partition = ghost.partition
+            partition = committed_log.partition
         )]
     });
 }
 
 /// Returns whether a replica's log start offset is higher than DeleteRecords requests or retention justify, which is a
 /// violation. Returns false if a power loss or disk damage can explain the offset.
-fn is_broken(ghost: &CommittedLog, index: usize, ever_deleted: Offset) -> bool {
-    let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
-    ghost.replicas[index].start > ghost.ordered.max(ever_deleted) && !excused
+fn is_broken(committed_log: &CommittedLog, index: usize, ever_deleted: Offset) -> bool {
+    let excused = !committed_log.lossy.is_empty() || !committed_log.damaged.is_empty();
+    committed_log.replicas[index].start > committed_log.ordered.max(ever_deleted) && !excused
 }

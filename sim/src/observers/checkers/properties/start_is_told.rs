@@ -33,13 +33,16 @@ pub(in crate::observers::checkers) fn on_delivery(
     context: &mut Context<'_>,
 ) {
     let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
-    let Some(ghost) = history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
-    let start = latest_start(ghost, history);
+    let Some(committed_log) = history.get(*partition).filter(|committed_log| !committed_log.is_made_anew)
+    else {
+        return;
+    };
+    let start = latest_start(committed_log, history);
     if *to <= start || ends.last(node, *partition) == Some(*to) {
         return;
     }
     let name = context.nodes.name(node).to_owned();
-    context.find(&INFO, ghost, *to, || {
+    context.find(&INFO, committed_log, *to, || {
         vec![format!(
             "{partition}: the consumer {name} starts reading at offset {to}, but the highest log \
                  start offset of any replica is {start}."
@@ -48,7 +51,7 @@ pub(in crate::observers::checkers) fn on_delivery(
 }
 
 /// Returns the highest log start offset that any replica of the partition has had.
-fn latest_start(ghost: &CommittedLog, history: &History) -> Offset {
-    let starts = ghost.replicas.iter().map(|seen| seen.start);
-    starts.max().unwrap_or(Offset::ZERO).max(history.ever_deleted(ghost))
+fn latest_start(committed_log: &CommittedLog, history: &History) -> Offset {
+    let starts = committed_log.replicas.iter().map(|seen| seen.start);
+    starts.max().unwrap_or(Offset::ZERO).max(history.ever_deleted(committed_log))
 }

@@ -33,14 +33,17 @@ pub struct Untimely {
     pub epoch: LeaderEpoch,
 }
 
-pub(in crate::observers::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    let Some(Untimely { node, epoch }) = ghost.untimely.take() else { return };
+pub(in crate::observers::checkers) fn on_deletion(
+    committed_log: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
+    let Some(Untimely { node, epoch }) = committed_log.untimely.take() else { return };
     let broker = context.nodes.name(node).to_owned();
-    context.find(&INFO, ghost, ghost.committed_end(), || {
+    context.find(&INFO, committed_log, committed_log.committed_end(), || {
         vec![format!(
             "{partition}: a stale StopReplica request deleted the replica on {broker}. The replica was in leader \
              epoch {epoch}, and the request was sent in an earlier epoch.",
-            partition = ghost.partition
+            partition = committed_log.partition
         )]
     });
 }

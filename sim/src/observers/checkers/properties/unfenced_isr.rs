@@ -67,13 +67,13 @@ impl UnfencedIsr {
             return;
         }
         for (partition, member) in violations.difference(&self.violations) {
-            let Some(ghost) = history.get(*partition) else { continue };
+            let Some(committed_log) = history.get(*partition) else { continue };
             let node = context.nodes.broker_node(*member);
             let broker = node.map_or(format!("broker {member}"), |node| context.nodes.name(node).to_owned());
             let epoch = agreed.partition_state(*partition).map_or(0, |(state, _)| state.leader_epoch.0);
             // Report a fenced broker in the ISR once per leader epoch. `find_in` drops repeated violations that have
             // the same offset, so pass the leader epoch as the offset.
-            context.find_in(&INFO, ghost.partition, Offset(i64::from(epoch)), || {
+            context.find_in(&INFO, committed_log.partition, Offset(i64::from(epoch)), || {
                 vec![format!("{partition}: {broker} is fenced, but is still in the ISR.")]
             });
         }

@@ -25,69 +25,69 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,
-    ghost: &mut CommittedLog,
+    committed_log: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if !context.in_force(&INFO) {
         return;
     }
-    let risen = change.high_watermark_before != Some(ghost.replicas[change.index].high_watermark);
+    let risen = change.high_watermark_before != Some(committed_log.replicas[change.index].high_watermark);
     if !risen && !change.cut && !change.role_changed && !change.isr_changed {
         return;
     }
-    for leader in 0..ghost.replicas.len() {
-        if ghost.replicas[leader].role != Role::Leader {
+    for leader in 0..committed_log.replicas.len() {
+        if committed_log.replicas[leader].role != Role::Leader {
             continue;
         }
-        for member in 0..ghost.replicas.len() {
+        for member in 0..committed_log.replicas.len() {
             if leader != change.index && member != change.index {
                 continue;
             }
-            check(leader, member, ghost, context);
+            check(leader, member, committed_log, context);
         }
     }
 }
 
 /// Compares every leader's log with the log of every member of its ISR. Called when a replica that had lost records has
 /// all committed records again.
-pub(in crate::observers::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
+pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
-    for leader in 0..ghost.replicas.len() {
-        (0..ghost.replicas.len()).for_each(|member| check(leader, member, ghost, context));
+    for leader in 0..committed_log.replicas.len() {
+        (0..committed_log.replicas.len()).for_each(|member| check(leader, member, committed_log, context));
     }
 }
 
-fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
-    let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
-    if leader == member || !applies(ghost, leader, member) {
+fn check(leader: usize, member: usize, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
+    let (leads, follows) = (&committed_log.replicas[leader], &committed_log.replicas[member]);
+    if leader == member || !applies(committed_log, leader, member) {
         return;
     }
     let pair = (leads.node, follows.node);
-    let from = ghost.weakly_matched.upto(pair);
+    let from = committed_log.weakly_matched.upto(pair);
     let limit = leads.high_watermark;
     if limit <= from {
         return;
     }
-    let differs = first_missing(&leads.batches, &follows.batches, from.max(ghost.deleted), limit);
+    let differs = first_missing(&leads.batches, &follows.batches, from.max(committed_log.deleted), limit);
     // Store the offset at which the next comparison of these two logs starts. That is normally the leader's high
     // watermark. An unclean election or a power loss may excuse a difference for now. The next comparison then starts
     // at that difference, so that it is checked again.
-    let upto = differs.filter(|offset| ghost.declared_at(*offset).is_some());
-    ghost.weakly_matched.set(pair, upto.unwrap_or(limit));
+    let upto = differs.filter(|offset| committed_log.declared_at(*offset).is_some());
+    committed_log.weakly_matched.set(pair, upto.unwrap_or(limit));
     let Some(offset) = differs else { return };
-    if is_declared(ghost, &ghost.replicas[leader], offset) {
+    if is_declared(committed_log, &committed_log.replicas[leader], offset) {
         return;
     }
     let (leader_name, member_name) =
         (context.nodes.name(pair.0).to_owned(), context.nodes.name(pair.1).to_owned());
-    let epoch = ghost.replicas[leader].leader_epoch;
-    context.find(&INFO, ghost, offset, || {
+    let epoch = committed_log.replicas[leader].leader_epoch;
+    context.find(&INFO, committed_log, offset, || {
         vec![format!(
             "{partition}: {leader_name} is the leader in epoch {epoch}, with high watermark {limit}. {member_name} is \
              in that leader's ISR, but does not have the leader's record at offset {offset}.",
-            partition = ghost.partition
+            partition = committed_log.partition
         )]
     });
 }
@@ -95,26 +95,30 @@ fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut C
 /// Returns whether the Kafka settings allow other replicas to have lost the batch that `leader` has at `offset`. A
 /// deposed leader can still have a batch that the other replicas have lost.
 pub(in crate::observers::checkers) fn is_declared(
-    ghost: &CommittedLog,
+    committed_log: &CommittedLog,
     leader: &Seen,
     offset: Offset,
 ) -> bool {
     let Some(batch) = find(&leader.batches, offset) else { return false };
-    ghost.excuse(batch).is_some()
-        || ghost.lost.iter().any(|(old, declared)| declared.is_some() && old.batch == *batch)
+    committed_log.excuse(batch).is_some()
+        || committed_log.lost.iter().any(|(old, declared)| declared.is_some() && old.batch == *batch)
 }
 
 /// Returns whether the checker must compare the log of this ISR member with the log of this leader. The `weak-isr`
 /// property requires the two logs to match below the leader's high watermark.
-pub(in crate::observers::checkers) fn applies(ghost: &CommittedLog, leader: usize, member: usize) -> bool {
-    let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
+pub(in crate::observers::checkers) fn applies(
+    committed_log: &CommittedLog,
+    leader: usize,
+    member: usize,
+) -> bool {
+    let (leads, follows) = (&committed_log.replicas[leader], &committed_log.replicas[member]);
     leads.role == Role::Leader
         && leads.alive
         && follows.alive
         && leads.isr.contains(&follows.broker)
-        && !ghost.lossy.contains(&follows.node)
-        && !ghost.is_leaving(follows)
-        && !ghost.has_left_since(follows, leads)
+        && !committed_log.lossy.contains(&follows.node)
+        && !committed_log.is_leaving(follows)
+        && !committed_log.has_left_since(follows, leads)
 }
 
 /// Compares two replica logs in the offset range `[from, limit)`. Returns the offset of the first batch of the log

@@ -51,7 +51,9 @@ pub(in crate::observers::checkers) fn finish(
     }
     for record in audit.records.each() {
         let Fate::Torn(marker) = record.fate else { continue };
-        let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
+        let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
+            continue;
+        };
         let line = format!(
             "the record {name} (offset {offset} of {partition}) was reported to the application as committed, but its \
              transaction has an abort marker at offset {marker}.",
@@ -59,7 +61,7 @@ pub(in crate::observers::checkers) fn finish(
             offset = batch.base_offset,
             partition = record.partition
         );
-        context.find(&INFO, ghost, batch.base_offset, || vec![line]);
+        context.find(&INFO, committed_log, batch.base_offset, || vec![line]);
     }
     // Check the offsets that were committed in transactions only if no consumer has committed offsets outside a
     // transaction. A non-transactional commit may have overwritten a transactional one.
@@ -70,10 +72,12 @@ pub(in crate::observers::checkers) fn finish(
 
 /// Returns whether `__transaction_state` or `__consumer_offsets` has lost, or may have lost, records.
 pub(super) fn has_lost_anything(history: &History) -> bool {
-    let mut own = history.ghosts().filter(|ghost| {
-        [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
+    let mut own = history.committed_logs().filter(|committed_log| {
+        [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&committed_log.partition.topic.name())
     });
-    own.any(|ghost| !ghost.lost.is_empty() || ghost.declared().is_some() || ghost.is_made_anew)
+    own.any(|committed_log| {
+        !committed_log.lost.is_empty() || committed_log.declared().is_some() || committed_log.is_made_anew
+    })
 }
 
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {

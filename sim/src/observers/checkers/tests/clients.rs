@@ -54,7 +54,7 @@ fn records_rewritten_below_the_position_are_a_gap() {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         assert_eq!(small.deliver(5, &polled(0, "a0 b0 c0", 3)), [""; 0]);
         small = small.commit("a0 x1 y1 z1");
-        (small.ghost().rewrites, small.ghost().rewritten_from) = (1, Offset(1));
+        (small.committed_log().rewrites, small.committed_log().rewritten_from) = (1, Offset(1));
         small.force = PROPERTIES.iter().map(|info| info.name == "no-silent-gap").collect();
         small
     };
@@ -73,7 +73,7 @@ fn records_rewritten_below_the_position_are_a_gap() {
     // position, and so skips the committed records at those offsets. That is a violation, although no committed record
     // was lost.
     let mut small = rewritten();
-    (small.ghost().rewrites, small.ghost().rewritten_from) = (0, Offset(i64::MAX));
+    (small.committed_log().rewrites, small.committed_log().rewritten_from) = (0, Offset(i64::MAX));
     assert_eq!(small.deliver(5, &polled(3, "a0 x1 y1 z1", 4)), ["no-silent-gap"]);
     assert_eq!(small.findings[0].offset, Offset(1));
 }
@@ -121,7 +121,7 @@ fn a_definitely_failed_record_must_not_be_committed_at_the_end() {
         small.send(1, "m");
         small.deliver(4, &failed(1, !certain));
         let (batch, _) = given("m");
-        small.ghost().replicas[0].batches =
+        small.committed_log().replicas[0].batches =
             [crate::observers::trace::names::info(&batch)].into_iter().collect();
         let on_disk = |node, _| if node == NodeId(1) { vec![batch.clone()] } else { Vec::new() };
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);

@@ -138,17 +138,17 @@ impl Wire {
         let info = BatchInfo::of(&batch.header);
         self.log.push(batch);
         let Checks { history, ledger, force, .. } = &mut self.checks;
-        let ghost = history.ghost_mut(partition());
-        for seen in &mut ghost.replicas {
+        let committed_log = history.committed_log_mut(partition());
+        for seen in &mut committed_log.replicas {
             seen.batches.push(info);
             seen.end = info.last_offset + 1;
             seen.high_watermark = if commits { seen.end } else { seen.high_watermark };
         }
-        let change = plain_change(1, self.log.len() - 1, ghost.commit(0, Offset::ZERO, Time::ZERO));
+        let change = plain_change(1, self.log.len() - 1, committed_log.commit(0, Offset::ZERO, Time::ZERO));
         let mut findings = Vec::new();
         let mut context = first_event(&self.nodes, ledger, force, &mut findings);
-        appended_once::on_change(&change, ghost, &mut context);
-        exactly_once_append::on_change(&change, ghost, &mut context);
+        appended_once::on_change(&change, committed_log, &mut context);
+        exactly_once_append::on_change(&change, committed_log, &mut context);
         self.checks.record_violations(findings, Time::ZERO, EventId(1));
         info.base_offset.0
     }
@@ -163,11 +163,11 @@ impl Wire {
     /// Removes the last batch from every replica.
     fn truncate(&mut self) {
         self.log.pop();
-        let ghost = self.checks.history.ghost_mut(partition());
-        for seen in &mut ghost.replicas {
+        let committed_log = self.checks.history.committed_log_mut(partition());
+        for seen in &mut committed_log.replicas {
             let batch = seen.batches.split_off(self.log.len())[0];
             seen.end = batch.base_offset;
-            ghost.drops.push(Drop {
+            committed_log.drops.push(Drop {
                 batch,
                 node: seen.node,
                 at: Time::ZERO,
@@ -415,7 +415,7 @@ fn fetched_records_are_committed_unique_and_permanent() {
     wire.fetch(&[other], 1, None);
     assert!(wire.violated().contains(&"offset-unique") && !wire.violated().contains(&"consistent-read"));
     wire.truncate();
-    wire.checks.history.ghost_mut(partition()).follow(0, 0, None, Time::ZERO);
+    wire.checks.history.committed_log_mut(partition()).follow(0, 0, None, Time::ZERO);
     wire.fetch(&log, 1, None);
     assert!(wire.violated().contains(&"consistent-read"));
 }
@@ -556,9 +556,9 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
     let removal =
         Removal { at: Time::ZERO, node: NodeId(1), cause: RemovalCause::RetentionTime, was_committed: false };
     wire.checks.history.lives.get_mut(partition()).on_expired(deleted.iter(), removal);
-    let ghost = wire.checks.history.ghost_mut(partition());
-    ghost.deleted = Offset(3);
-    for seen in &mut ghost.replicas {
+    let committed_log = wire.checks.history.committed_log_mut(partition());
+    committed_log.deleted = Offset(3);
+    for seen in &mut committed_log.replicas {
         seen.start = Offset(3);
         seen.batches.drop_front(2);
     }

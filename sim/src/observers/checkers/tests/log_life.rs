@@ -55,8 +55,8 @@ impl Compacted {
         let batches = all.read(text);
         let committed =
             batches.iter().map(|&batch| Committed { batch, at: Time(1), by: NodeId(1), minimum: 1 });
-        all.small.ghost().committed = committed.collect();
-        for seen in &mut all.small.ghost().replicas {
+        all.small.committed_log().committed = committed.collect();
+        for seen in &mut all.small.committed_log().replicas {
             (seen.batches, seen.end) = (batches.clone(), Offset(end));
             all.life.stored.insert(
                 seen.node,
@@ -88,11 +88,17 @@ impl Compacted {
     fn clean(&mut self, broker: u16, text: &str, wall: Option<Timestamp>) -> String {
         let (node, after) = (NodeId(broker), self.read(text));
         let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, life } = self;
-        let ghost = history.ghost_mut(partition());
-        let (stored, end): (Vec<BatchInfo>, _) = (after.iter().copied().collect(), ghost.committed_end());
+        let committed_log = history.committed_log_mut(partition());
+        let (stored, end): (Vec<BatchInfo>, _) =
+            (after.iter().copied().collect(), committed_log.committed_end());
         let cleaned = logical_log::Cleaning::Below(end);
-        let change = rebuild(life, ghost, usize::from(broker) - 1, &stored, (Offset::ZERO, end), cleaned);
-        assert_eq!(change, (ghost.committed.len(), Vec::new()), "compaction does not change the logical log");
+        let change =
+            rebuild(life, committed_log, usize::from(broker) - 1, &stored, (Offset::ZERO, end), cleaned);
+        assert_eq!(
+            change,
+            (committed_log.committed.len(), Vec::new()),
+            "compaction does not change the logical log"
+        );
         let before = std::mem::replace(&mut life.stored.get_mut(&node).expect("a replica").batches, after);
         let cleaning = Cleaning {
             node,
@@ -102,7 +108,7 @@ impl Compacted {
             is_indexed: &|_, _| true,
         };
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
-        let outcome = compaction_keeps_latest::on_cleaning(&cleaning, ghost, life, &mut context);
+        let outcome = compaction_keeps_latest::on_cleaning(&cleaning, committed_log, life, &mut context);
         outcome.expect("the log has changed").store(life);
         reports(findings)
     }
@@ -113,7 +119,7 @@ impl Compacted {
         let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, life } = self;
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
         compacted_replicas_agree::check(
-            history.ghost_mut(partition()),
+            history.committed_log_mut(partition()),
             life,
             &|_, _| Some(Offset::ZERO),
             &mut context,
@@ -171,7 +177,7 @@ fn replicas_may_compact_at_different_times_but_must_not_miss_a_tombstone_or_mark
         all.clean(1, leader, None);
         all.clean(2, follower, None);
         assert_reports(&all.compare(), wanted, follower);
-        all.small.ghost().replicas[0].start = Offset(1);
+        all.small.committed_log().replicas[0].start = Offset(1);
         assert_reports(&all.compare(), "", "retention has deleted the first record on the leader");
     }
 }
@@ -181,9 +187,9 @@ fn a_power_failure_may_undo_a_deletion_and_complete_a_swap_but_not_lose_a_latest
     let restart = |first_kept: usize, stored: &str| {
         let mut all = Compacted::new("a=1 b=1 a=2 c=1");
         let stored: Vec<BatchInfo> = all.read(stored).iter().copied().collect();
-        all.small.ghost().replicas[0].batches.drop_front(first_kept);
+        all.small.committed_log().replicas[0].batches.drop_front(first_kept);
         let (offsets, cleaning) = ((Offset::ZERO, Offset(4)), logical_log::Cleaning::OrLoss(Offset(3)));
-        let (_, dropped) = rebuild(&mut all.life, all.small.ghost(), 0, &stored, offsets, cleaning);
+        let (_, dropped) = rebuild(&mut all.life, all.small.committed_log(), 0, &stored, offsets, cleaning);
         dropped.iter().map(|batch| batch.base_offset.0).collect::<Vec<_>>()
     };
     assert_eq!(restart(2, "a=1 b=1 a=2 c=1"), [0; 0]);

@@ -10,9 +10,9 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
         let mut small = Small::new(["a0 b0 c0", "a0 b0 c0", "a0 b0 c0"], 0, 3).commit("a0 b0 c0");
         small.send(1, "a");
         small.deliver(4, &acked(1, 0));
-        small.ghost().ordered = Offset(1);
-        small.ghost().deleted = Offset(1);
-        let leader = &mut small.ghost().replicas[0];
+        small.committed_log().ordered = Offset(1);
+        small.committed_log().deleted = Offset(1);
+        let leader = &mut small.committed_log().replicas[0];
         leader.start = Offset(start);
         leader.batches.drop_front(start as usize);
         assert_eq!(small.change(1, |change| change.cut = true), found, "starts at {start}");
@@ -22,14 +22,14 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
     // An operator deleted a record with DeleteRecords. The leader then crashed and reverted to its old log start
     // offset, so it has the record again. The follower does not have the record, and that is not a violation.
     let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
-    small.ghost().replicas[1].batches.drop_front(1);
-    small.ghost().ordered = Offset(1);
-    small.ghost().deleted = Offset(1);
+    small.committed_log().replicas[1].batches.drop_front(1);
+    small.committed_log().ordered = Offset(1);
+    small.committed_log().deleted = Offset(1);
     assert_eq!(small.change(2, |change| change.cut = true), [""; 0]);
     // A follower's log starts at offset 1, although no operator has sent DeleteRecords. The checkers must report that
     // the follower has lost its first record.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2).commit("a0 b0");
-    let follower = &mut small.ghost().replicas[2];
+    let follower = &mut small.committed_log().replicas[2];
     follower.start = Offset(1);
     follower.batches.drop_front(1);
     assert_eq!(small.change(3, |change| change.cut = true), ["weak-isr", "candidate-completeness"]);
@@ -38,9 +38,9 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
     for (ordered, found) in [(1, vec![]), (0, vec!["no-silent-gap"])] {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         small.deliver(5, &polled(0, "", 3));
-        small.ghost().ordered = Offset(ordered);
-        small.ghost().deleted = Offset(ordered);
-        small.ghost().replicas[0].start = Offset(1);
+        small.committed_log().ordered = Offset(ordered);
+        small.committed_log().deleted = Offset(ordered);
+        small.committed_log().replicas[0].start = Offset(1);
         assert_eq!(small.deliver(5, &polled(1, "a0 b0 c0", 3)), found, "{ordered}");
     }
 }
@@ -60,7 +60,7 @@ fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
             audit.records[0].fate.clone()
         };
         assert_eq!(of_a(&small), Fate::Kept, "the request alone deletes nothing");
-        (1..=3).for_each(|node| small.ghost().forget(NodeId(node), Time(9000)));
+        (1..=3).for_each(|node| small.committed_log().forget(NodeId(node), Time(9000)));
         assert_eq!(of_a(&small), fate);
         // The checkers treat a topic as deleted only when its partition is gone from ZooKeeper. This test never stores
         // the partition in ZooKeeper, so it does not have to remove it first.
@@ -69,7 +69,7 @@ fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
         gone.into_iter().for_each(|partition| small.ledger.topic_is_deleted(partition));
         assert_eq!(of_a(&small), fate, "ordered {ordered}");
         assert_eq!(
-            small.ghost().committed.len(),
+            small.committed_log().committed.len(),
             usize::from(!ordered),
             "a new topic starts with an empty committed log"
         );
@@ -79,7 +79,7 @@ fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
 #[test]
 fn an_allowed_loss_is_not_a_violation() {
     let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
-    small.ghost().lossy.insert(NodeId(1));
+    small.committed_log().lossy.insert(NodeId(1));
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 }
 
@@ -91,12 +91,15 @@ fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
     for (then, now, broken) in [(1, 1, false), (2, 2, true), (1, 2, false), (2, 1, true)] {
         let small = || {
             let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
-            let ghost = small.ghost();
-            ghost.committed =
-                ghost.committed.iter().map(|old| Committed { minimum: then, ..old.clone() }).collect();
-            ghost.lossy.insert(NodeId(1));
-            ghost.set_minimum(then);
-            ghost.set_minimum(now);
+            let committed_log = small.committed_log();
+            committed_log.committed = committed_log
+                .committed
+                .iter()
+                .map(|old| Committed { minimum: then, ..old.clone() })
+                .collect();
+            committed_log.lossy.insert(NodeId(1));
+            committed_log.set_minimum(then);
+            committed_log.set_minimum(now);
             small
         };
         let found = small().change(1, |change| change.role_changed = true);
@@ -118,14 +121,14 @@ fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
     // but is a violation with `min.insync.replicas=2`.
     for (minimum, expected) in [(1, Some("power-loss")), (2, None)] {
         let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 2);
-        small.ghost().min_insync_replicas = minimum;
+        small.committed_log().min_insync_replicas = minimum;
         small.send(1, "b");
         small.deliver(4, &acked(1, 1));
         let batch = log("a0 b0")[1];
         let why = "a power loss".into();
-        small.ghost().drops.push(Drop { batch, node: NodeId(1), at: Time(5), why, by_loss: true });
-        small.ghost().replicas[0].batches = log("a0").into_iter().collect();
-        small.ghost().replicas.iter_mut().for_each(|seen| seen.role = Role::Idle);
+        small.committed_log().drops.push(Drop { batch, node: NodeId(1), at: Time(5), why, by_loss: true });
+        small.committed_log().replicas[0].batches = log("a0").into_iter().collect();
+        small.committed_log().replicas.iter_mut().for_each(|seen| seen.role = Role::Idle);
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
         let Fate::Lost { declared, .. } = &audit.records[0].fate else { panic!("{:?}", audit.records[0]) };
         assert_eq!(*declared, expected, "{minimum}");
@@ -147,7 +150,7 @@ fn the_audit_searches_the_logs_for_unacknowledged_records() {
     small.send(2, "n");
     let written = records::build(&[(Timestamp(7), record("m"))]);
     let info = crate::observers::trace::names::info(&written);
-    small.ghost().replicas[0].batches = [info].into_iter().collect();
+    small.committed_log().replicas[0].batches = [info].into_iter().collect();
     let on_disk = |node, _| if node == NodeId(1) { vec![written.clone()] } else { Vec::new() };
     let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);
     let found: Vec<_> = audit.records.iter().map(|record| (record.batch, &record.copies[..])).collect();
@@ -167,9 +170,9 @@ fn a_duplicate_is_the_same_record_at_another_offset() {
         small.force = PROPERTIES.iter().map(|info| info.name == "acked-durable").collect();
         let batch = log("a0 b0")[1];
         for (index, node) in [NodeId(1), NodeId(2), NodeId(3)].into_iter().enumerate() {
-            small.ghost().replicas[index].batches = log(log_now).into_iter().collect();
+            small.committed_log().replicas[index].batches = log(log_now).into_iter().collect();
             let why = "rule truncation to-high-watermark".into();
-            small.ghost().drops.push(Drop { batch, node, at: Time(5), why, by_loss: false });
+            small.committed_log().drops.push(Drop { batch, node, at: Time(5), why, by_loss: false });
         }
         let is_lost = fate == lost();
         let found = small.change(3, |change| change.cut = true);
@@ -184,7 +187,7 @@ fn a_duplicate_is_the_same_record_at_another_offset() {
 fn a_later_read_from_a_deposed_leader_may_differ_only_after_an_unclean_election() {
     for (unclean, may_differ) in [(Some(LeaderEpoch(1)), true), (None, false)] {
         let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b1");
-        small.ghost().unclean = unclean;
+        small.committed_log().unclean = unclean;
         small.deliver(5, &polled(0, "a0 b1", 2));
         let found = small.deliver(5, &polled(1, "a0 c0", 2));
         assert_eq!(found.contains(&"offset-unique"), !may_differ, "{unclean:?}: {found:?}");
@@ -196,7 +199,8 @@ fn a_batch_that_was_not_lost_must_not_be_committed_again() {
     for (unclean, deleted) in [(Some(1), 1), (None, 1), (Some(1), 0)] {
         let mut small = Small::new(["a0 b1 a1"; 3], 1, 3).commit("a0 b1 a1");
         small.ledger.once_for_all = true;
-        (small.ghost().unclean, small.ghost().deleted) = (unclean.map(LeaderEpoch), Offset(deleted));
+        (small.committed_log().unclean, small.committed_log().deleted) =
+            (unclean.map(LeaderEpoch), Offset(deleted));
         let found = small.change(1, |change| change.committed_from = 2);
         assert!(found.contains(&"exactly-once-append"), "{unclean:?}, {deleted}: {found:?}");
     }

@@ -19,7 +19,7 @@ fn a_restart_keeps_the_records_that_are_safely_on_disk() {
         assert_eq!(first(safe, start), lost, "{safe} {start}");
     }
     let mut small = Small::new(["a0 b0 c0"; 3], 0, 3);
-    let seen = &mut small.ghost().replicas[0];
+    let seen = &mut small.committed_log().replicas[0];
     seen.flushed = Offset(2);
     assert_eq!(restart_keeps::safe_end(seen), Offset(3), "a process that ends loses nothing");
     seen.lost_power = true;
@@ -50,28 +50,28 @@ fn a_reassigned_replica_must_not_be_deleted_by_a_stale_request() {
     }
     for (ordered, untimely) in [(Deletion::NotOrdered, true), (Deletion::Ordered, false)] {
         let mut small = Small::new(["a0"; 3], 5, 1);
-        let ghost = small.ghost();
-        (ghost.deletion, ghost.out) = (ordered, vec![(BrokerId(2), LeaderEpoch(3))]);
-        ghost.forget(NodeId(2), Time(5));
-        assert_eq!(ghost.untimely.is_some(), untimely);
+        let committed_log = small.committed_log();
+        (committed_log.deletion, committed_log.out) = (ordered, vec![(BrokerId(2), LeaderEpoch(3))]);
+        committed_log.forget(NodeId(2), Time(5));
+        assert_eq!(committed_log.untimely.is_some(), untimely);
     }
 }
 
 #[test]
 fn the_last_epoch_in_which_a_broker_was_unassigned_is_recorded() {
     let mut small = Small::new(["a0"; 3], 5, 1);
-    let ghost = small.ghost();
+    let committed_log = small.committed_log();
     let all = || (1..=4).map(BrokerId);
     let replicas = [1, 2, 3].map(BrokerId);
     // In this test, a reassignment to broker 4 was cancelled, but the znode `/admin/reassign_partitions` still names
     // that broker. The checkers must nevertheless treat broker 4 as not assigned to the partition.
-    ghost.state.as_mut().expect("a state").assigned.push(BrokerId(4));
-    ghost.record_unassigned(&replicas, all());
-    assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(5))]);
-    let state = ghost.state.as_mut().expect("a state");
+    committed_log.state.as_mut().expect("a state").assigned.push(BrokerId(4));
+    committed_log.record_unassigned(&replicas, all());
+    assert_eq!(committed_log.out, [(BrokerId(4), LeaderEpoch(5))]);
+    let state = committed_log.state.as_mut().expect("a state");
     (state.leader_epoch, state.leaving) = (LeaderEpoch(6), vec![BrokerId(3)]);
-    ghost.record_unassigned(&replicas, all());
-    assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(6)), (BrokerId(3), LeaderEpoch(6))]);
+    committed_log.record_unassigned(&replicas, all());
+    assert_eq!(committed_log.out, [(BrokerId(4), LeaderEpoch(6)), (BrokerId(3), LeaderEpoch(6))]);
 }
 
 #[test]
@@ -100,13 +100,13 @@ fn a_valid_position_must_not_be_reset() {
     // 3. The batch that the consumer read has been deleted from the leader's log.
     for (log_of_2, start) in [("a0 b0", 0), ("a0 b0 x1 y1", 0), ("a0 b0 c0 d0", 3)] {
         let mut small = small();
-        let seen = &mut small.ghost().replicas[1];
+        let seen = &mut small.committed_log().replicas[1];
         seen.batches = log(log_of_2).into_iter().collect();
         (seen.start, seen.end) = (Offset(start), Offset(seen.batches.len() as i64));
         assert_eq!(small.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
-        small.ghost().replicas[1].role = Role::Leader;
+        small.committed_log().replicas[1].role = Role::Leader;
         small.change(2, |change| change.role_changed = true);
-        small.ghost().replicas[1].role = Role::Follower(BrokerId(1));
+        small.committed_log().replicas[1].role = Role::Follower(BrokerId(1));
         assert_eq!(small.deliver(5, &away(Offset(3))), [""; 0], "{log_of_2} {start}");
     }
 }
@@ -115,18 +115,18 @@ fn a_valid_position_must_not_be_reset() {
 fn the_log_start_offset_must_not_exceed_the_requested_deletion() {
     let starts = |at: i64, ordered: i64| {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3);
-        let ghost = small.ghost();
-        (ghost.replicas[1].start, ghost.ordered) = (Offset(at), Offset(ordered));
+        let committed_log = small.committed_log();
+        (committed_log.replicas[1].start, committed_log.ordered) = (Offset(at), Offset(ordered));
         small
     };
     assert_eq!(starts(2, 1).change(2, |change| change.start_rose = true), ["start-as-ordered"]);
     assert_eq!(starts(2, 2).change(2, |change| change.start_rose = true), [""; 0]);
     assert_eq!(starts(2, 1).change(2, |_| {}), [""; 0], "reported only when the log start offset rises");
     let mut lossy = starts(2, 1);
-    lossy.ghost().lossy.insert(NodeId(3));
+    lossy.committed_log().lossy.insert(NodeId(3));
     assert_eq!(lossy.change(2, |change| change.start_rose = true), [""; 0]);
     let mut recreated = starts(2, 1);
-    recreated.ghost().is_made_anew = true;
+    recreated.committed_log().is_made_anew = true;
     assert_eq!(
         recreated.change(2, |change| change.start_rose = true),
         ["start-as-ordered"],
@@ -141,7 +141,7 @@ fn a_consumer_starts_at_a_log_start_offset_or_at_the_end_offset_it_received() {
     assert_eq!(small().deliver(5, &begins(0)), [""; 0]);
     assert_eq!(small().deliver(5, &begins(1)), ["start-is-told"]);
     let mut deleted = small();
-    deleted.ghost().replicas[2].start = Offset(1);
+    deleted.committed_log().replicas[2].start = Offset(1);
     assert_eq!(deleted.deliver(5, &begins(1)), [""; 0]);
     let mut at_end = small();
     let (partition, offset, broker) = (partition(), Offset(3), BrokerId(1));
@@ -160,7 +160,7 @@ fn a_last_stable_offset_may_decrease_only_within_deleted_records() {
         |offset| Delivery::EndOffset { partition: partition(), offset: Offset(offset), broker: BrokerId(1) };
     for (deleted, violated) in [(2, &[][..]), (1, &["end-offset-monotone"])] {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
-        small.ghost().deleted = Offset(deleted);
+        small.committed_log().deleted = Offset(deleted);
         small.deliver(5, &end(2));
         assert_eq!(small.deliver(5, &end(0)), violated, "deleted below {deleted}");
     }
@@ -172,13 +172,13 @@ fn a_follower_learns_where_its_leaders_log_starts() {
         [(2, 1, true, true), (2, 2, true, false), (1, 2, true, false), (2, 1, false, false)]
     {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
-        let ghost = small.ghost();
-        ghost.ordered = Offset(2);
+        let committed_log = small.committed_log();
+        committed_log.ordered = Offset(2);
         for (index, start) in [leader, follower, leader].into_iter().enumerate() {
-            ghost.replicas[index].start = Offset(start);
+            committed_log.replicas[index].start = Offset(start);
         }
         if !in_isr {
-            ghost.state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
+            committed_log.state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
         }
         small.force = PROPERTIES.iter().map(|info| info.name == "log-start-arrives").collect();
         assert_eq!(!small.end().is_empty(), broken, "{leader} {follower} {in_isr}");

@@ -13,9 +13,9 @@ impl Small {
         let Small { nodes, history, ledger, force, findings, .. } = self;
         findings.clear();
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
-        let ghost = history.ghost_mut(partition());
-        one_active_controller::on_state(change, ghost, &mut context);
-        isr_subset::on_state(ghost, &[], &mut context);
+        let committed_log = history.committed_log_mut(partition());
+        one_active_controller::on_state(change, committed_log, &mut context);
+        isr_subset::on_state(committed_log, &[], &mut context);
         self.found()
     }
 }
@@ -61,7 +61,7 @@ fn isr_subset() {
         (1, vec![1, 2], vec![], false),
     ] {
         let mut small = Small::new(["a0", "a0", "a0"], 0, 1).commit("a0");
-        let state = small.ghost().state.as_mut().expect("a state");
+        let state = small.committed_log().state.as_mut().expect("a state");
         (state.leader, state.isr, state.assigned) = (BrokerId(leader), ids(&isr), ids(&assigned));
         let found = small.state(&change());
         assert_eq!(!found.is_empty(), broken, "leader {leader}, ISR {isr:?} of {assigned:?}: {found:?}");
@@ -72,7 +72,7 @@ fn isr_subset() {
 #[test]
 fn isr_subset_excuses_only_the_replicas_of_a_cancelled_reassignment() {
     let mut small = Small::new(["a0", "a0", "a0"], 0, 1).commit("a0");
-    let state = small.ghost().state.as_mut().expect("a state");
+    let state = small.committed_log().state.as_mut().expect("a state");
     (state.leader, state.isr, state.assigned) = (BrokerId(1), ids(&[1, 9]), ids(&[1, 2, 3]));
     assert!(isr_subset::problem(state, &ids(&[9])).is_none());
     assert!(isr_subset::problem(state, &ids(&[8])).is_some());

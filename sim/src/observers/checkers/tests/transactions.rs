@@ -196,7 +196,7 @@ fn the_last_stable_offset_of_a_leader_must_not_decrease() {
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
         let mut checker = stable_offset_monotone::StableOffsetMonotone::default();
         for stable in [1, next] {
-            checker.on_offset(&change, Offset(stable), history.ghost_mut(partition()), &mut context);
+            checker.on_offset(&change, Offset(stable), history.committed_log_mut(partition()), &mut context);
         }
         assert_eq!(
             small.found().contains(&"stable-offset-monotone"),
