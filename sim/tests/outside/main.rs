@@ -13,13 +13,16 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+/// The example crate's directory in the repository.
+const EXAMPLE: &str = "sim/examples/own-tests";
+
 /// The text in the example crate's `Cargo.toml` that gives the path of its `trial` dependency. The tests replace this
 /// text with the path of a packaged crate or with a git URL.
 const PATH: &str = "path = \"../..\"";
 
 /// The git commits of Trial's releases (see `docs/promises.md`). The example crate from each commit must still build
 /// with the current Trial.
-const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
+const RELEASES: [&str; 3] = ["84ecf9e", "1d314af2", "a7dca66f"];
 
 /// How many random simulations are run to check that builds inside and outside the repository compute the same hashes.
 /// The count applies to each combination of Kafka release and `trial explore` profile, such as `elections`.
@@ -100,7 +103,6 @@ fn repository() -> &'static Path {
 /// - `from`: the new source of the `trial` dependency, such as `git = "..."`.
 /// - `more`: text to append to `Cargo.toml`.
 fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
-    const EXAMPLE: &str = "sim/examples/own-tests";
     let outside = tempfile::tempdir().expect("a directory");
     if let Some(commit) = commit {
         let archive = outside.path().join("example.tar").display().to_string();
@@ -170,7 +172,10 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     let from = format!("path = {:?}, default-features = false", trial.display().to_string());
     let unoptimized =
         |directory: &Path, arguments: &[&str]| cargo(directory, &[&UNOPTIMIZED, arguments].concat());
-    for commit in RELEASES {
+    // The current example is built below, so a release that has the same files needs no build of its own.
+    let differs =
+        |commit: &&str| !run("git", repository(), &["diff", "--name-only", commit, "--", EXAMPLE]).is_empty();
+    for commit in RELEASES.into_iter().filter(differs) {
         unoptimized(example(Some(commit), &from, &patch).path(), &SHORT_TESTS);
     }
     let outside = example(None, &from, &patch);

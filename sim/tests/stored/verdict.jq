@@ -1,0 +1,8 @@
+# Selects the parts of `trial replay SESSION --format json` that a later version must repeat. Hashes and wording may change.
+{cluster, clusters, era, ending} + (.verdict | {
+    ok,
+    failed_steps,
+    violations: [.violations[] | {property, topic, partition, offset}],
+    records: (.records | {acknowledged, kept, lost_count}),
+    application: (.application | {acknowledged, processed, lost, repeated})
+})
