@@ -2,13 +2,12 @@
 
 use crate::common::Processing;
 use crate::common::RecordRange;
-use crate::common::Voter;
 use crate::common::rebalance_event::RebalanceEvent;
 use crate::common::topic_pattern::TopicPattern;
 use crate::common::znode::ReplicaAssignment;
 use crate::era::Era;
 use crate::error::KafkaError;
-use crate::ids::{BrokerId, DirectoryId, NodeId, Offset, Topic, TopicPartition};
+use crate::ids::{BrokerId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::describe_producers::ProducerState;
 use crate::messages::describe_transactions::TransactionDescription;
@@ -16,14 +15,15 @@ use crate::messages::list_partition_reassignments::OngoingReassignment;
 use crate::messages::list_transactions::TransactionListing;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::ConsumerGroupMetadata;
-use crate::messages::update_features::UpgradeType;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::common::node_command::NodeCommand;
 pub use crate::common::operator_error::OperatorError;
 pub(crate) use crate::common::operator_error::refuse;
+pub use crate::compat::commands::Command;
 
 /// Identifies one `Produce` command, in which the application passes one or more records to a producer. Unique within a
 /// simulated run.
@@ -133,119 +133,6 @@ impl TransactionCall {
     }
 }
 
-/// A command from an application or an operator to a node.
-#[derive(Clone, PartialEq, Debug)]
-pub enum Command {
-    /// Shut down cleanly. A broker handles this like SIGTERM: it runs a controlled shutdown, flushes its logs, writes
-    /// the clean shutdown file and exits. A producer calls `close()`.
-    ShutDown,
-    /// ZooKeeper: expire every session of this node, as if the sessions had timed out.
-    ExpireSession(NodeId),
-    /// Producer: send these records, in one batch if they fit, to this partition.
-    Produce {
-        /// The identifier of this command. The producer includes it when it reports whether the records were
-        /// acknowledged or failed.
-        send: SendId,
-        /// The target partition. If its number is unknown, the producer chooses one based on the first record.
-        partition: TopicPartition,
-        /// The records to send.
-        records: Vec<ProducerRecord>,
-    },
-    /// Makes a producer call `send()` once for each record. The producer chooses each record's partition. It reports
-    /// the records that it has accepted with [`Delivery::Taken`].
-    ProduceEach {
-        /// The application's identifier for the first record. The other records get consecutive identifiers.
-        first: SendId,
-        /// The target topic.
-        topic: Topic,
-        /// The records to send.
-        records: Vec<ProducerRecord>,
-    },
-    /// Producer: call a method of the transaction API.
-    Transaction(TransactionCommand),
-    /// Consumer: replace the assignment with these partitions and start positions.
-    Assign(Vec<(TopicPartition, StartAt)>),
-    /// Consumer: seek to this position in the partition.
-    Seek(TopicPartition, StartAt),
-    /// Consumer: change its group membership, or how its application polls and processes records.
-    Member(MemberCommand),
-    /// Admin tool: create a topic.
-    CreateTopic {
-        /// The name of the topic.
-        topic: Topic,
-        /// The replica assignment, or the number of partitions and the replication factor.
-        placement: Placement,
-        /// The topic settings, by their Kafka names.
-        settings: BTreeMap<String, String>,
-    },
-    /// Admin tool: add partitions to a topic.
-    AddPartitions {
-        /// The topic to add partitions to.
-        topic: Topic,
-        /// The total number of partitions after the change.
-        partitions: i32,
-        /// The replicas of the new partitions. If `None`, Kafka's replica placement chooses them.
-        assignment: Option<Vec<Vec<BrokerId>>>,
-    },
-    /// Admin tool: change the settings of a topic.
-    AlterTopicConfig {
-        /// The topic whose settings change.
-        topic: Topic,
-        /// The new values, by setting name. `None` removes a setting.
-        settings: BTreeMap<String, Option<String>>,
-    },
-    /// Admin tool: delete a topic.
-    DeleteTopic(Topic),
-    /// Admin tool: delete the records of a partition below an offset.
-    DeleteRecords {
-        /// The partition to delete records from.
-        partition: TopicPartition,
-        /// The first offset to keep. -1 means the high watermark.
-        before: Offset,
-    },
-    /// Admin tool: abort the oldest open transaction in a partition, whatever its state on the coordinator (KIP-664).
-    AbortTransaction(TopicPartition),
-    /// Admin tool: list the transactional ids of all coordinators (KIP-664).
-    ListTransactions,
-    /// Admin tool: describe a transactional id (KIP-664).
-    DescribeTransaction(String),
-    /// Admin tool: describe the producers that the leader of a partition knows (KIP-664).
-    DescribeProducers(TopicPartition),
-    /// Admin tool: elect the preferred leaders of these partitions, or of all partitions if the list is empty.
-    ElectPreferredLeaders(Vec<TopicPartition>),
-    /// Admin tool: elect any live replica for each of these partitions that has no leader, even if that loses records
-    /// (KIP-460).
-    ElectUncleanLeaders(Vec<TopicPartition>),
-    /// Admin tool: reassign partitions to these replicas.
-    ReassignPartitions(BTreeMap<TopicPartition, Vec<BrokerId>>),
-    /// Admin tool: cancel the reassignments of these partitions (KIP-455).
-    CancelReassignments(Vec<TopicPartition>),
-    /// Admin tool: list the reassignments in progress (KIP-455).
-    ListReassignments,
-    /// Admin tool: change the settings of running brokers (KIP-226).
-    AlterBrokerConfig {
-        /// The id and address of the broker to change, or `None` for the cluster-wide default.
-        broker: Option<(BrokerId, NodeId)>,
-        /// The new values, by setting name. `None` removes a setting.
-        settings: BTreeMap<String, Option<String>>,
-    },
-    /// Admin tool: change the level of a feature.
-    UpdateFeature {
-        /// The name of the feature.
-        feature: Arc<str>,
-        /// The new feature level.
-        level: i16,
-        /// Whether the change is an upgrade, a safe downgrade or an unsafe downgrade.
-        upgrade_type: UpgradeType,
-    },
-    /// Admin tool: add a voter to the metadata quorum.
-    AddVoter(Voter),
-    /// Admin tool: remove the voter with this node id and directory id from the metadata quorum.
-    RemoveVoter(BrokerId, DirectoryId),
-    /// Admin tool: delete a znode, whatever its version.
-    DeleteZnode(String),
-}
-
 /// How a new topic's replicas are placed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Placement {
@@ -335,7 +222,7 @@ impl CommitError {
 /// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// A producer has accepted `count` records of a [`Command::ProduceEach`] command. These records succeed or fail
+    /// A producer has accepted `count` records of a `ProduceEach` command. These records succeed or fail
     /// together, so the producer later reports one result for all of them.
     Taken {
         /// The identifier of the first record that the producer has accepted. The producer's later report of success or

@@ -30,6 +30,7 @@
 //!
 //! A message is a struct. The wire encoding, which only real clients use, is in the module `wire`.
 
+use crate::command::NodeCommand;
 use crate::disk::Disk;
 use crate::era::Era;
 use crate::ids::{CallId, ConnectionId, NodeId, TopicPartition};
@@ -45,6 +46,15 @@ pub use crate::command::{Command, Delivery};
 pub trait Node {
     /// Handles one event, such as an incoming request or an expired timer, to completion. This method never blocks.
     fn step(&mut self, input: Input, env: &mut Env<'_>);
+
+    /// Handles one command to completion, as a step of its own. A driver delivers commands through this method. By
+    /// default it passes the command to `step` as [`Input::Command`], and panics if [`Command`] has no such variant.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        self.step(Input::Command(command.into_released()), env);
+    }
 
     /// Returns the time at which this node's next timer expires, if it has a timer. The simulator then sends the node
     /// [`Input::Wake`]. Any event that the node handles before then may change this time.

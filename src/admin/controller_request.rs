@@ -9,7 +9,7 @@
 
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
-use crate::command::{Command, OperatorError, refuse};
+use crate::command::{NodeCommand, OperatorError, refuse};
 use crate::config::is_dynamic_with_zookeeper;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -65,47 +65,51 @@ impl ControllerRequest {
     ///
     /// # Errors
     /// If the command needs ZooKeeper and the cluster has none, or if the release has no API for the command.
-    pub fn new(command: Command, has_zookeeper: bool, era: &Era) -> Result<ControllerRequest, OperatorError> {
+    pub fn new(
+        command: NodeCommand,
+        has_zookeeper: bool,
+        era: &Era,
+    ) -> Result<ControllerRequest, OperatorError> {
         let mut destination = if has_zookeeper { Destination::Controller } else { Destination::Any };
         let request: Request = match command {
-            Command::CreateTopic { topic, placement, settings } => {
+            NodeCommand::CreateTopic { topic, placement, settings } => {
                 CreateTopicsRequest { topic, placement, settings }.into()
             }
-            Command::AddPartitions { topic, partitions: count, assignment } => {
+            NodeCommand::AddPartitions { topic, partitions: count, assignment } => {
                 CreatePartitionsRequest { topic, count, assignment }.into()
             }
-            Command::DeleteTopic(topic) => DeleteTopicsRequest { topic }.into(),
-            Command::AlterTopicConfig { topic, settings } => {
+            NodeCommand::DeleteTopic(topic) => DeleteTopicsRequest { topic }.into(),
+            NodeCommand::AlterTopicConfig { topic, settings } => {
                 IncrementalAlterConfigsRequest { resource: ConfigResource::Topic(topic), settings }.into()
             }
-            Command::AlterBrokerConfig { broker, settings } => {
+            NodeCommand::AlterBrokerConfig { broker, settings } => {
                 if let Some((_, node)) = broker {
                     destination = Destination::Node(node);
                 }
                 let resource = ConfigResource::Broker(broker.map(|(id, _)| id));
                 IncrementalAlterConfigsRequest { resource, settings }.into()
             }
-            Command::ElectPreferredLeaders(partitions) => {
+            NodeCommand::ElectPreferredLeaders(partitions) => {
                 ElectLeadersRequest { partitions, unclean: false }.into()
             }
-            Command::ElectUncleanLeaders(partitions) => {
+            NodeCommand::ElectUncleanLeaders(partitions) => {
                 ElectLeadersRequest { partitions, unclean: true }.into()
             }
-            Command::ReassignPartitions(targets) => {
+            NodeCommand::ReassignPartitions(targets) => {
                 let partitions = targets.into_iter().map(|(partition, target)| (partition, Some(target)));
                 AlterPartitionReassignmentsRequest { partitions: partitions.collect() }.into()
             }
-            Command::CancelReassignments(partitions) => {
+            NodeCommand::CancelReassignments(partitions) => {
                 let partitions = partitions.into_iter().map(|partition| (partition, None)).collect();
                 AlterPartitionReassignmentsRequest { partitions }.into()
             }
-            Command::ListReassignments => ListPartitionReassignmentsRequest {}.into(),
-            Command::UpdateFeature { feature, level, upgrade_type } => {
+            NodeCommand::ListReassignments => ListPartitionReassignmentsRequest {}.into(),
+            NodeCommand::UpdateFeature { feature, level, upgrade_type } => {
                 UpdateFeaturesRequest { feature, level, upgrade_type }.into()
             }
-            Command::AddVoter(voter) => AddRaftVoterRequest { voter, ack_when_committed: None }.into(),
-            Command::RemoveVoter(voter, directory) => RemoveRaftVoterRequest { voter, directory }.into(),
-            Command::DeleteZnode(_) => {
+            NodeCommand::AddVoter(voter) => AddRaftVoterRequest { voter, ack_when_committed: None }.into(),
+            NodeCommand::RemoveVoter(voter, directory) => RemoveRaftVoterRequest { voter, directory }.into(),
+            NodeCommand::DeleteZnode(_) => {
                 let message = "cannot delete a znode: this cluster has no ZooKeeper";
                 return refuse(KafkaError::InvalidRequest, message);
             }
@@ -229,12 +233,12 @@ fn can_carry(version: i16, request: &Request) -> bool {
 }
 
 /// Whether an admin command is sent to brokers even in a cluster with ZooKeeper.
-pub(super) fn is_for_brokers(command: &Command) -> bool {
+pub(super) fn is_for_brokers(command: &NodeCommand) -> bool {
     match command {
-        Command::ElectUncleanLeaders(_) | Command::CancelReassignments(_) | Command::ListReassignments => {
-            true
-        }
-        Command::AlterBrokerConfig { settings, .. } => {
+        NodeCommand::ElectUncleanLeaders(_)
+        | NodeCommand::CancelReassignments(_)
+        | NodeCommand::ListReassignments => true,
+        NodeCommand::AlterBrokerConfig { settings, .. } => {
             !settings.keys().all(|name| is_dynamic_with_zookeeper(name))
         }
         _ => false,

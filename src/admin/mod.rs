@@ -35,12 +35,11 @@ pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient};
-use crate::command::{Command, Delivery, OperatorError};
+use crate::command::{Delivery, NodeCommand, OperatorError};
+use crate::compat::commands::Prepared;
 use crate::era::Era;
-use crate::ids::{BrokerId, CallId, NodeId, TopicPartition};
+use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::Response;
-use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
-use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use crate::messages::unregister_broker::UnregisterBrokerRequest;
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Channel, Effect, Entropy, Env, Input, Node};
@@ -56,7 +55,7 @@ use delete_topic::DeleteTopic;
 use elect::ElectPreferredLeaders;
 use move_replica::MoveReplica;
 use reassign::ReassignPartitions;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use tool::{Next, Step, failed, only, unexpected};
 use topic_config::AlterTopicConfig;
 
@@ -75,15 +74,9 @@ pub struct Operator {
     /// The network client for tools that send requests to brokers.
     client: NetworkClient,
     brokers: Vec<NodeId>,
-    waiting: VecDeque<Command>,
-    /// Queued requests to move a replica to another log directory. [`Operator::prepare_move`] adds a request, which
-    /// waits here until its admin command starts.
-    moves: VecDeque<MoveReplica>,
-    /// Queued changes of client quotas. [`Operator::prepare_quota_change`] adds a change, which waits here until its
-    /// admin command starts.
-    quota_changes: VecDeque<AlterClientQuotasRequest>,
-    /// The brokers of the unregistrations that are prepared but not started.
-    unregistrations: VecDeque<BrokerId>,
+    waiting: VecDeque<NodeCommand>,
+    /// The commands that the released `prepare_*` methods have stored.
+    pub(crate) prepared: Prepared,
     running: Running,
     /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
@@ -168,28 +161,31 @@ enum Tool {
 }
 
 impl Tool {
-    fn new(command: Command) -> Tool {
+    fn new(command: NodeCommand) -> Tool {
         match command {
-            Command::CreateTopic { topic, placement, settings } => {
+            NodeCommand::CreateTopic { topic, placement, settings } => {
                 Tool::CreateTopic(CreateTopic::new(topic, placement, settings))
             }
-            Command::AddPartitions { topic, partitions, assignment } => {
+            NodeCommand::AddPartitions { topic, partitions, assignment } => {
                 Tool::AddPartitions(AddPartitions::new(topic, partitions, assignment))
             }
-            Command::DeleteTopic(topic) => Tool::DeleteTopic(DeleteTopic::new(topic)),
-            Command::AlterTopicConfig { topic, settings } => {
+            NodeCommand::DeleteTopic(topic) => Tool::DeleteTopic(DeleteTopic::new(topic)),
+            NodeCommand::AlterTopicConfig { topic, settings } => {
                 Tool::AlterTopicConfig(AlterTopicConfig::new(topic, settings))
             }
-            Command::AlterBrokerConfig { broker, settings } => {
+            NodeCommand::AlterBrokerConfig { broker, settings } => {
                 Tool::AlterTopicConfig(AlterTopicConfig::of_broker(broker.map(|(id, _)| id), settings))
             }
-            Command::ElectPreferredLeaders(partitions) => {
+            NodeCommand::AlterClientQuotas(request) => {
+                Tool::AlterTopicConfig(AlterTopicConfig::of_client(request))
+            }
+            NodeCommand::ElectPreferredLeaders(partitions) => {
                 Tool::ElectPreferredLeaders(ElectPreferredLeaders::new(partitions))
             }
-            Command::ReassignPartitions(targets) => {
+            NodeCommand::ReassignPartitions(targets) => {
                 Tool::ReassignPartitions(ReassignPartitions::new(targets))
             }
-            Command::DeleteZnode(path) => Tool::DeleteZnode { path, asked: false },
+            NodeCommand::DeleteZnode(path) => Tool::DeleteZnode { path, asked: false },
             other => unreachable!("the operator received a command that it does not support: {other:?}"),
         }
     }
@@ -256,9 +252,7 @@ impl Operator {
             era,
             brokers,
             waiting: VecDeque::new(),
-            moves: VecDeque::new(),
-            quota_changes: VecDeque::new(),
-            unregistrations: VecDeque::new(),
+            prepared: Prepared::default(),
             running: Running::Nothing,
             unclean: BTreeSet::new(),
             wake_at: Time::NEVER,
@@ -274,28 +268,6 @@ impl Operator {
     /// the operator accepts data loss in that partition.
     pub fn has_allowed_loss(&self, partition: TopicPartition) -> bool {
         self.unclean.contains(&partition)
-    }
-
-    /// Queues the move of a replica to another log directory of `broker`, and returns the command that starts the move.
-    /// The command is an empty partition reassignment, like a `kafka-reassign-partitions.sh` JSON file that changes
-    /// only `log_dirs`.
-    pub fn prepare_move(&mut self, broker: NodeId, request: AlterReplicaLogDirsRequest) -> Command {
-        self.moves.push_back(MoveReplica::new(broker, request));
-        Command::ReassignPartitions(BTreeMap::new())
-    }
-
-    /// Queues a change of client quotas (`kafka-configs.sh --alter --entity-type clients`), and returns the command
-    /// that starts the change. That command is an `AlterBrokerConfig` with an empty map of settings.
-    pub fn prepare_quota_change(&mut self, request: AlterClientQuotasRequest) -> Command {
-        self.quota_changes.push_back(request);
-        Command::AlterBrokerConfig { broker: None, settings: BTreeMap::new() }
-    }
-
-    /// Prepares `kafka-cluster.sh unregister`, and returns the command that starts it. [`Command`] cannot gain a
-    /// variant, so the command is a cancellation of no reassignments.
-    pub fn prepare_unregistration(&mut self, broker: BrokerId) -> Command {
-        self.unregistrations.push_back(broker);
-        Command::CancelReassignments(Vec::new())
     }
 
     fn on_session(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
@@ -314,70 +286,47 @@ impl Operator {
         self.begin_next(env);
     }
 
+    /// Starts the waiting commands, until one of them has to wait for a response.
     fn begin_next(&mut self, env: &mut Env<'_>) {
-        while matches!(self.running, Running::Nothing) {
-            match self.waiting.pop_front() {
-                None => return,
-                Some(Command::AbortTransaction(partition)) => {
-                    self.begin(BrokerTool::AtLeader(AtLeader::abort_transaction(partition)), env);
-                }
-                Some(Command::DescribeProducers(partition)) => {
-                    self.begin(BrokerTool::AtLeader(AtLeader::describe_producers(partition)), env);
-                }
-                Some(Command::ReassignPartitions(targets))
-                    if targets.is_empty() && !self.moves.is_empty() =>
-                {
-                    let tool = self.moves.pop_front().expect("a move is prepared");
-                    self.begin(BrokerTool::MoveReplica(tool), env);
-                }
-                Some(Command::AlterBrokerConfig { settings, .. })
-                    if settings.is_empty() && !self.quota_changes.is_empty() =>
-                {
-                    let request = self.quota_changes.pop_front().expect("a quota change is prepared");
-                    if self.has_zookeeper {
-                        self.run(
-                            Tool::AlterTopicConfig(AlterTopicConfig::of_client(request)),
-                            Vec::new(),
-                            env,
-                        );
-                    } else {
-                        let tool = ControllerRequest::to_any_broker(request.into());
-                        self.begin(BrokerTool::OfController(Box::new(tool)), env);
-                    }
-                }
-                Some(Command::CancelReassignments(none))
-                    if none.is_empty() && !self.unregistrations.is_empty() =>
-                {
-                    let broker = self.unregistrations.pop_front().expect("an unregistration is prepared");
-                    let tool = ControllerRequest::to_any_broker(UnregisterBrokerRequest { broker }.into());
-                    self.begin(BrokerTool::OfController(Box::new(tool)), env);
-                }
-                Some(Command::ListTransactions) => {
-                    self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(None)), env);
-                }
-                Some(Command::DescribeTransaction(id)) => {
-                    self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(Some(id.into()))), env);
-                }
-                Some(Command::DeleteRecords { partition, before }) => {
-                    let tool = AtLeader::delete_records(partition, before);
-                    self.running = Running::OfBrokers(BrokerTool::AtLeader(tool));
-                    self.run_broker_tool(env);
-                }
-                Some(command) if !self.has_zookeeper || is_for_brokers(&command) => {
-                    match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
-                        Ok(tool) => {
-                            self.running = Running::OfBrokers(BrokerTool::OfController(Box::new(tool)));
-                            self.run_broker_tool(env);
-                        }
-                        Err(refusal) => self.end(Err(refusal), env),
-                    }
-                }
-                Some(command) => self.run(Tool::new(command), Vec::new(), env),
-            }
+        while matches!(self.running, Running::Nothing)
+            && let Some(command) = self.waiting.pop_front()
+        {
+            let command = self.prepared.resolve(command);
+            self.start(command, env);
         }
     }
 
-    fn begin(&mut self, tool: BrokerTool, env: &mut Env<'_>) {
+    /// Starts the admin tool for a command.
+    fn start(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        let forwarded =
+            |request| BrokerTool::OfController(Box::new(ControllerRequest::to_any_broker(request)));
+        let tool = match command {
+            NodeCommand::AbortTransaction(partition) => {
+                BrokerTool::AtLeader(AtLeader::abort_transaction(partition))
+            }
+            NodeCommand::DescribeProducers(partition) => {
+                BrokerTool::AtLeader(AtLeader::describe_producers(partition))
+            }
+            NodeCommand::DeleteRecords { partition, before } => {
+                BrokerTool::AtLeader(AtLeader::delete_records(partition, before))
+            }
+            NodeCommand::ListTransactions => BrokerTool::AtCoordinators(AtCoordinators::new(None)),
+            NodeCommand::DescribeTransaction(id) => {
+                BrokerTool::AtCoordinators(AtCoordinators::new(Some(id.into())))
+            }
+            NodeCommand::MoveReplica { broker, request } => {
+                BrokerTool::MoveReplica(MoveReplica::new(broker, request))
+            }
+            NodeCommand::AlterClientQuotas(request) if !self.has_zookeeper => forwarded(request.into()),
+            NodeCommand::UnregisterBroker(broker) => forwarded(UnregisterBrokerRequest { broker }.into()),
+            command if !self.has_zookeeper || is_for_brokers(&command) => {
+                match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
+                    Ok(tool) => BrokerTool::OfController(Box::new(tool)),
+                    Err(refusal) => return self.end(Err(refusal), env),
+                }
+            }
+            command => return self.run(Tool::new(command), Vec::new(), env),
+        };
         self.running = Running::OfBrokers(tool);
         self.run_broker_tool(env);
     }
@@ -451,16 +400,18 @@ impl Node for Operator {
                 self.on_network(Input::Wake, env);
                 self.session.on_wake(env)
             }
-            Input::Command(command) => {
-                if let Command::ElectUncleanLeaders(partitions) = &command {
-                    self.unclean.extend(partitions);
-                }
-                self.waiting.push_back(command);
-                Vec::new()
-            }
+            Input::Command(command) => return self.step_command(command.into(), env),
             other => unreachable!("the operator received an input that it does not support: {other:?}"),
         };
         self.on_session(events, env);
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        if let NodeCommand::ElectUncleanLeaders(partitions) = &command {
+            self.unclean.extend(partitions);
+        }
+        self.waiting.push_back(command);
+        self.begin_next(env);
     }
 
     fn deadline(&self) -> Option<Time> {

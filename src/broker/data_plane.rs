@@ -361,6 +361,5 @@ impl DataPlane {
     }
 }
 
-/// An alias that keeps the former name of [`ControlPlaneRequest`] available, for API compatibility.
 #[doc(hidden)]
-pub use ControlPlaneRequest as Wish;
+pub use crate::compat::names::Wish;

@@ -44,6 +44,7 @@ pub use {follower::*, replica::*};
 pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::QuotaReplay;
 
+use crate::command::NodeCommand;
 use crate::common::Component;
 use crate::config::{BrokerConfig, LogDirsConfig};
 use crate::era::Era;
@@ -55,7 +56,7 @@ use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, EpochQuestion};
 use crate::messages::{ApiKey, Request, Response};
 use crate::metadata::image::MetadataImage;
-use crate::node::{Channel, ChannelEvent, Command, Disconnected, Env, Input, Node};
+use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, Node};
 use crate::quorum::QuorumController;
 use crate::raft::QuorumConfig;
 use crate::raft::client::RaftClient;
@@ -263,12 +264,6 @@ impl Broker {
         self.data.replicas.produces.reports_timer_tasks = true;
     }
 
-    /// Deprecated alias of the method `has_completable_produce`.
-    #[deprecated(note = "this method was renamed to `has_completable_produce`")]
-    pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {
-        self.has_completable_produce(partition)
-    }
-
     /// Returns the controller epoch if this broker is the active controller in ZooKeeper mode.
     pub fn controller_epoch(&self) -> Option<ControllerEpoch> {
         self.with_zookeeper()?.controller().active_epoch()
@@ -453,10 +448,17 @@ impl Node for Broker {
             // A client has disconnected, which needs no action. Its delayed requests still complete, but their
             // responses are dropped.
             Input::PeerGone { .. } => {}
-            Input::Command(Command::ShutDown) => self.control.start_shutdown(&mut self.data, env),
-            Input::Command(Command::ExpireSession(node)) => self.control.expire_session(node, env),
-            // A broker ignores all other commands from the simulator.
-            Input::Command(_) => {}
+            Input::Command(command) => return self.step_command(command.into(), env),
+        }
+        self.end_step(env);
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::ShutDown => self.control.start_shutdown(&mut self.data, env),
+            NodeCommand::ExpireSession(node) => self.control.expire_session(node, env),
+            // A broker ignores the commands for clients and admin tools.
+            _ => {}
         }
         self.end_step(env);
     }

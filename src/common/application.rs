@@ -21,11 +21,16 @@ pub struct Processing {
     pub once_per_key: bool,
 }
 
-/// The options of a consumer's application beyond [`Processing`]: varying processing times, exceptions, and what it
-/// commits.
+/// The whole behaviour of a consumer's application: how long it processes records, which records throw, and when and
+/// what it commits.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
-pub struct ApplicationOptions {
+pub struct ApplicationBehaviour {
+    /// The shortest processing time of a record, the threads that process records, and when offsets are committed.
+    pub processing: Processing,
     /// The longest processing time of a record. Times are spread evenly from [`Processing::per_record`] up to this one.
     pub longest_processing: Option<Micros>,
     /// The seed from which the processing time of each record is derived.

@@ -11,13 +11,14 @@ mod component;
 mod controller_states;
 mod coordinator_states;
 mod internal_topics;
+pub(crate) mod node_command;
 pub(crate) mod operator_error;
 mod quorum;
 pub mod rebalance_event;
 pub mod topic_pattern;
 pub mod znode;
 
-pub use application::{AfterException, ApplicationOptions, Commits, Processing, RecordRange};
+pub use application::{AfterException, ApplicationBehaviour, Commits, Processing, RecordRange};
 pub use assignor::{Assignor, CustomAssignment, CustomAssignor};
 pub(crate) use component::Component;
 pub use controller_states::{PartitionState, ReplicaState};

@@ -20,7 +20,10 @@
 mod exceptions;
 
 use super::work::{RecordRange, Work};
-pub use crate::common::{AfterException, ApplicationOptions, Commits, Processing};
+#[doc(hidden)]
+pub use crate::common::ApplicationBehaviour;
+pub use crate::common::{AfterException, Commits, Processing};
+pub use crate::compat::commands::ApplicationOptions;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
@@ -71,7 +74,8 @@ pub struct Application {
     has_stopped_polling: bool,
     /// Whether the application has made a call to `poll` that [`Self::begins_to_poll`] has not reported yet.
     has_called: bool,
-    options: Arc<ApplicationOptions>,
+    /// The behaviour of the application, apart from the part that `processing` holds.
+    behaviour: Arc<ApplicationBehaviour>,
     /// If the application commits behind its last record: the offset after that record, for each assigned partition.
     processed_to: BTreeMap<TopicPartition, Offset>,
     /// Whether an application that flushes before it commits may make its next commit.
@@ -95,7 +99,7 @@ impl Application {
             owes_commit: false,
             has_stopped_polling: false,
             has_called: false,
-            options: Arc::default(),
+            behaviour: Arc::default(),
             processed_to: BTreeMap::new(),
             has_flushed: false,
             exceptions: BTreeMap::new(),
@@ -106,14 +110,15 @@ impl Application {
         application
     }
 
-    pub(super) fn set_options(&mut self, options: &Arc<ApplicationOptions>) {
-        self.work.variation = options.longest_processing.map(|longest| (longest, options.seed));
-        self.options = Arc::clone(options);
+    /// Sets the behaviour of the application, apart from its processing, which [`Self::change`] sets.
+    pub(super) fn set_behaviour(&mut self, behaviour: &Arc<ApplicationBehaviour>) {
+        self.work.variation = behaviour.longest_processing.map(|longest| (longest, behaviour.seed));
+        self.behaviour = Arc::clone(behaviour);
     }
 
     /// Returns whether the application has processed its records, and waits for its driver to flush a producer.
     pub fn awaits_flush(&self) -> bool {
-        self.options.flushes_before_commit && self.owes_commit && self.doing == Doing::Nothing
+        self.behaviour.flushes_before_commit && self.owes_commit && self.doing == Doing::Nothing
     }
 
     /// Calls `poll`, unless the application has stopped polling.
@@ -200,7 +205,7 @@ impl Application {
         let threads = self.processing.threads.max(1) as usize;
         let done = self.work.done(now, self.processing.per_record, threads);
         self.owes_commit |= !done.is_empty() && self.commits_when_done();
-        if self.options.commits_last_record {
+        if self.behaviour.commits_last_record {
             done.iter().for_each(|records| self.advance_commit(records.partition, records.to));
         }
         done
@@ -219,7 +224,7 @@ impl Application {
     /// `position`, or `None` if it leaves the partition out.
     pub(super) fn offset_to_commit(&self, partition: TopicPartition, position: Offset) -> Option<Offset> {
         let offset = self.commits_up_to(partition).map_or(position, |undone| undone.min(position));
-        match self.options.commits_last_record && self.commits_when_done() {
+        match self.behaviour.commits_last_record && self.commits_when_done() {
             true => Some(offset.min(*self.processed_to.get(&partition)?)),
             false => Some(offset),
         }
@@ -245,7 +250,8 @@ impl Application {
     /// Decides whether the application commits offsets or calls `poll` again. Called when it has processed its records,
     /// or when `poll` has returned none. Returns its commit mode if it commits now, and `None` otherwise.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
-        if self.options.flushes_before_commit && self.owes_commit && !std::mem::take(&mut self.has_flushed) {
+        if self.behaviour.flushes_before_commit && self.owes_commit && !std::mem::take(&mut self.has_flushed)
+        {
             (self.has_stopped_polling, self.doing) = (true, Doing::Nothing);
             return None;
         }

@@ -13,21 +13,21 @@
 mod coordinator_client;
 
 use super::Consumer;
-use super::application::{Application, Doing, Processing};
+use super::application::{Application, ApplicationBehaviour, ApplicationOptions, Doing, Processing};
 use super::back_off::Attempts;
 use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, RebalanceEvent};
 use super::subscription_state::{AssignedPartition, FetchState, Position};
-use crate::command::{Command, Delivery, MemberCommand, StartAt};
-use crate::common::ApplicationOptions;
+use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::{ApiKey, Request, Response};
-use crate::node::{Effect, Env, Input};
+use crate::node::{Effect, Env};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The maximum time for which `close` tries to commit offsets (`DEFAULT_CLOSE_TIMEOUT_MS`). If `request.timeout.ms` is
 /// shorter, that setting is the limit.
@@ -270,17 +270,20 @@ impl Member {
 }
 
 impl Consumer {
-    /// Returns the options of the consumer's application.
-    pub fn application_options(&self) -> &ApplicationOptions {
-        &self.application_options
+    /// Stores the behaviour of the consumer's application. An application that is running keeps its processing.
+    pub(crate) fn set_behaviour(&mut self, behaviour: Arc<ApplicationBehaviour>) {
+        if let Some(member) = &mut self.member {
+            member.application.set_behaviour(&behaviour);
+        }
+        self.released_options = Arc::new(ApplicationOptions::of(&behaviour));
+        self.behaviour = behaviour;
     }
 
-    /// Sets the options of the consumer's application. Send [`MemberCommand::Process`] afterwards, so that they also
-    /// apply to the records that are waiting.
-    pub fn set_application_options(&mut self, options: ApplicationOptions) {
-        self.application_options = std::sync::Arc::new(options);
+    /// Replaces the whole behaviour of the consumer's application, also for the records that are waiting.
+    fn change_application(&mut self, behaviour: Arc<ApplicationBehaviour>, now: Time) {
+        self.set_behaviour(behaviour);
         if let Some(member) = &mut self.member {
-            member.application.set_options(&self.application_options);
+            member.application.change(self.behaviour.processing, now);
         }
     }
 
@@ -293,22 +296,16 @@ impl Consumer {
         self.member.as_deref_mut().expect("only a consumer that uses a group has member state")
     }
 
-    pub(super) fn step_as_member(&mut self, input: Input, env: &mut Env<'_>) {
-        match input {
-            Input::Command(Command::Assign(partitions)) => {
+    pub(super) fn step_command_as_member(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::Assign(partitions) => {
                 self.become_member(Vec::new(), env.now).stay_alone();
                 self.assign(partitions, env);
             }
-            Input::Command(Command::Member(command)) => self.on_member_command(command, env),
-            Input::Command(Command::Seek(partition, start)) => self.seek_as_member(partition, start, env),
-            Input::Command(other) => {
-                unreachable!("a group member received a command that it does not support: {other:?}")
-            }
-            input => {
-                if let Some((call, response)) = self.client.handle(input, env) {
-                    self.on_member_response(call, response, env);
-                }
-            }
+            NodeCommand::Member(command) => self.on_member_command(command, env),
+            NodeCommand::SetApplication(behaviour) => self.change_application(behaviour, env.now),
+            NodeCommand::Seek(partition, start) => self.seek_as_member(partition, start, env),
+            other => unreachable!("a group member received a command that it does not support: {other:?}"),
         }
         if self.member.is_some() {
             self.turn(env);
@@ -318,10 +315,8 @@ impl Consumer {
     fn on_member_command(&mut self, command: MemberCommand, env: &mut Env<'_>) {
         match command {
             MemberCommand::Process(processing) => {
-                self.processing = processing;
-                if let Some(member) = &mut self.member {
-                    member.application.change(processing, env.now);
-                }
+                let behaviour = ApplicationBehaviour { processing, ..(*self.behaviour).clone() };
+                self.change_application(Arc::new(behaviour), env.now);
             }
             MemberCommand::Subscribe(topics) => {
                 // A group leader keeps requesting metadata for all topics that its group subscribes to, even after it
@@ -389,8 +384,8 @@ impl Consumer {
     fn become_member(&mut self, topics: Vec<Topic>, now: Time) -> &mut Membership {
         self.subscriptions.partitions.clear();
         let former = self.member.take().map_or(Vec::new(), |member| member.calls);
-        let mut member = Member::new(&self.config, &self.era, topics, self.processing, now);
-        member.application.set_options(&self.application_options);
+        let mut member = Member::new(&self.config, &self.era, topics, self.behaviour.processing, now);
+        member.application.set_behaviour(&self.behaviour);
         member.calls = former.into_iter().map(|(call, _)| (call, RequestPurpose::Former)).collect();
         &mut self.member.insert(Box::new(member)).membership
     }

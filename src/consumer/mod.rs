@@ -40,7 +40,7 @@ pub mod work;
 use crate::client::{
     Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient,
 };
-use crate::command::{Command, Delivery, StartAt};
+use crate::command::{Delivery, NodeCommand, StartAt};
 pub use crate::common::rebalance_event;
 use crate::config::ConsumerConfig;
 use crate::era::Era;
@@ -52,10 +52,11 @@ use crate::phases::{Periodic, Phase};
 use crate::rules::planted::Planted;
 use crate::rules::position_validation::PositionValidation;
 use crate::time::{Micros, Time};
-use application::Processing;
+use application::{ApplicationBehaviour, ApplicationOptions};
 use member::Member;
 pub use record_offsets::record_ranges;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 
 /// One consumer process.
@@ -87,10 +88,11 @@ pub struct Consumer {
     /// only to avoid allocating a new list each time.
     wanted: Vec<FetchPartition>,
     era: Era,
-    /// The settings of the simulated application, such as its processing time per record and when it commits. Used if
+    /// The behaviour of the simulated application, such as its processing time per record and when it commits. Used if
     /// the consumer is in a group.
-    processing: Processing,
-    application_options: std::sync::Arc<application::ApplicationOptions>,
+    pub(crate) behaviour: Arc<ApplicationBehaviour>,
+    /// A copy of `behaviour` in its released form, to which [`Consumer::application_options`] returns a reference.
+    pub(crate) released_options: Arc<ApplicationOptions>,
     /// The consumer's group membership and offset commit state. `None` until the consumer subscribes, or until a
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
@@ -143,8 +145,8 @@ impl Consumer {
             sessions: Vec::new(),
             wanted: Vec::new(),
             era,
-            processing: Processing::default(),
-            application_options: Default::default(),
+            behaviour: Arc::default(),
+            released_options: Arc::default(),
             member: None,
             ahead: Default::default(),
             config,
@@ -231,12 +233,6 @@ impl Consumer {
         let mut all = self.subscriptions.partitions.iter();
         let assigned = all.find(|assigned| assigned.partition == partition)?;
         Some((assigned.position()?.offset, assigned.in_vain))
-    }
-
-    /// A deprecated alias of the method `lost_fetches`, which counts the fetches that failed because of a disconnect.
-    #[deprecated(note = "this method was renamed to `lost_fetches`")]
-    pub fn fetched_in_vain(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
-        self.lost_fetches(partition)
     }
 
     fn assign(&mut self, partitions: Vec<(TopicPartition, StartAt)>, env: &mut Env<'_>) {
@@ -373,26 +369,31 @@ impl Consumer {
 
 impl Node for Consumer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        let can_commit = self.config.group.id.is_some();
-        let is_for_member = match &input {
-            Input::Command(Command::Member(_)) => true,
-            Input::Command(Command::Assign(_)) => can_commit,
+        if let Input::Command(command) = input {
+            return self.step_command(command.into(), env);
+        }
+        let is_member = self.member.is_some();
+        match self.client.handle(input, env) {
+            Some((call, response)) if is_member => self.on_member_response(call, response, env),
+            Some((call, response)) => self.on_response(call, response, env),
+            None => {}
+        }
+        if is_member { self.turn(env) } else { self.run(env) }
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        let is_for_member = match &command {
+            NodeCommand::Member(_) | NodeCommand::SetApplication(_) => true,
+            NodeCommand::Assign(_) => self.config.group.id.is_some(),
             _ => false,
         };
         if self.member.is_some() || is_for_member {
-            return self.step_as_member(input, env);
+            return self.step_command_as_member(command, env);
         }
-        match input {
-            Input::Command(Command::Assign(partitions)) => self.assign(partitions, env),
-            Input::Command(Command::Seek(partition, start)) => self.seek(partition, start, env),
-            Input::Command(other) => {
-                unreachable!("a consumer received a command that it does not support: {other:?}")
-            }
-            input => {
-                if let Some((call, response)) = self.client.handle(input, env) {
-                    self.on_response(call, response, env);
-                }
-            }
+        match command {
+            NodeCommand::Assign(partitions) => self.assign(partitions, env),
+            NodeCommand::Seek(partition, start) => self.seek(partition, start, env),
+            other => unreachable!("a consumer received a command that it does not support: {other:?}"),
         }
         self.run(env);
     }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
+use crate::command::Command;
 use crate::command::{MemberCommand, ProducerRecord};
 use crate::error::KafkaError;
 use crate::ids::LeaderEpoch;

@@ -131,9 +131,8 @@ impl Work {
     }
 }
 
-/// Another name for [`RecordRange`], for backward compatibility of the public API.
 #[doc(hidden)]
-pub use RecordRange as Portion;
+pub use crate::compat::names::Portion;
 
 #[cfg(test)]
 mod tests {

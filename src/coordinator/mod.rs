@@ -96,6 +96,5 @@ pub enum End {
     Never,
 }
 
-/// An alias that keeps `Asker`, the former name of the type [`Requester`], available to existing code.
 #[doc(hidden)]
-pub use Requester as Asker;
+pub use crate::compat::names::Asker;

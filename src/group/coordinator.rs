@@ -462,6 +462,5 @@ impl Group {
     }
 }
 
-/// An alias that keeps `Asker`, the former name of the type [`Requester`], available to existing code.
 #[doc(hidden)]
-pub use Requester as Asker;
+pub use crate::compat::names::Asker;

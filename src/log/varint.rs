@@ -24,27 +24,8 @@ pub fn write(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag(value));
 }
 
-/// A temporary buffer in which a few varints and bytes are encoded before they are copied to an output buffer. Prefer
-/// [`write()`], which is faster. This type exists only for backward compatibility of the crate's public API.
-#[derive(Default)]
-pub struct Gathered(Vec<u8>);
-
-impl Gathered {
-    /// Adds one byte to the buffer.
-    pub fn byte(&mut self, byte: u8) {
-        self.0.push(byte);
-    }
-
-    /// Adds a signed varint to the buffer.
-    pub fn number(&mut self, value: i64) {
-        write(&mut self.0, value);
-    }
-
-    /// Appends the buffered bytes to `out`, and empties the buffer.
-    pub fn flush(&mut self, out: &mut Vec<u8>) {
-        out.append(&mut self.0);
-    }
-}
+#[doc(hidden)]
+pub use crate::compat::names::Gathered;
 
 /// Returns the number of bytes that [`write()`] produces for `value`.
 #[inline]

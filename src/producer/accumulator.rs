@@ -38,7 +38,7 @@ pub struct Accumulator {
     /// Whether the producer is flushing: sending its batches without waiting for `linger.ms`. It flushes before it ends
     /// a transaction and before it closes.
     pub is_flushing: bool,
-    queues: PartitionMap<Queue>,
+    pub(crate) queues: PartitionMap<Queue>,
     /// The partitions that have queued batches, sorted. The sender scans only these partitions' queues.
     filled: Vec<TopicPartition>,
     /// The approximate memory use of the queued batches, in bytes.
@@ -66,8 +66,8 @@ fn allocated_for(batch: &ProducerBatch, shape: Shape) -> u64 {
 
 /// The queue of one partition.
 #[derive(Clone, Default, Debug)]
-struct Queue {
-    batches: VecDeque<ProducerBatch>,
+pub(crate) struct Queue {
+    pub(crate) batches: VecDeque<ProducerBatch>,
     /// The number of queued batches that are retries.
     retries: usize,
     muted: bool,
@@ -278,30 +278,6 @@ impl Accumulator {
             .get_mut(partition)
             .into_iter()
             .flat_map(|queue| queue.batches.iter_mut().filter(|batch| batch.attempts > 0).take(queue.retries))
-    }
-
-    /// Returns whether the records of several `send()` calls can share one batch. This is always true.
-    #[deprecated(
-        since = "0.1.1",
-        note = "this method always returns true: the records of several `send()` calls can share a batch"
-    )]
-    pub fn gathers(&self) -> bool {
-        true
-    }
-
-    /// The batches in the queue of a partition, oldest first.
-    #[deprecated(
-        since = "0.1.1",
-        note = "to read the queued batches, use the method `retries`, `first` or `all`"
-    )]
-    pub fn waiting(&self, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
-        self.queues.get(partition).into_iter().flat_map(|queue| &queue.batches)
-    }
-
-    /// Returns mutable references to the batches in the queue of a partition, oldest first.
-    #[deprecated(since = "0.1.1", note = "use `retries_mut`")]
-    pub fn waiting_mut(&mut self, partition: TopicPartition) -> impl Iterator<Item = &mut ProducerBatch> {
-        self.queues.get_mut(partition).into_iter().flat_map(|queue| &mut queue.batches)
     }
 
     /// Mutes or unmutes a partition. No batch of a muted partition is drained.

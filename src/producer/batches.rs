@@ -16,7 +16,7 @@ use crate::log::message_set;
 use crate::log::producer_state::sequence_after;
 use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
-use crate::time::{Time, Timestamp};
+use crate::time::Time;
 
 /// The records in a producer batch that came from one `send()` call. In the simulator, one call can carry several
 /// records.
@@ -77,7 +77,7 @@ impl ProducerBatch {
         ProducerBatch { open: Some(Box::new(open)), ..ProducerBatch::new(part, partition, records, now) }
     }
 
-    fn new(part: Part, partition: TopicPartition, records: RecordSet, now: Time) -> ProducerBatch {
+    pub(crate) fn new(part: Part, partition: TopicPartition, records: RecordSet, now: Time) -> ProducerBatch {
         ProducerBatch {
             part,
             others: Vec::new(),
@@ -151,40 +151,9 @@ impl ProducerBatch {
     }
 }
 
-/// Divides the records of one simulated `send()` call into closed, uncompressed batches. The batches keep the order of
-/// the records, and each has at least one record.
-#[deprecated(
-    since = "0.1.1",
-    note = "use `Accumulator::gather`, which can put the records of several `send()` calls into one batch"
-)]
-pub fn batches_of(
-    send: SendId,
-    partition: TopicPartition,
-    given: &[ProducerRecord],
-    (format, batch_size): (MessageFormat, u32),
-    now: Time,
-    wall: Timestamp,
-) -> impl Iterator<Item = ProducerBatch> {
-    let mut pieces = Vec::new();
-    let mut rest = given;
-    while !rest.is_empty() {
-        let mut size = if format == MessageFormat::V1 { 0 } else { HEADER_LENGTH as u64 };
-        let fits = |(record, offset_delta): &(&ProducerRecord, i64)| {
-            size += match format {
-                MessageFormat::V1 => message_set::entry_size(record),
-                MessageFormat::V2 => record_size(record, 0, *offset_delta),
-            };
-            size <= u64::from(batch_size)
-        };
-        let (piece, others) = rest.split_at(rest.iter().zip(0..).take_while(fits).count().max(1));
-        pieces.push(RecordSet::build_at(format, wall, piece));
-        rest = others;
-    }
-    let count = pieces.len() as u32;
-    pieces.into_iter().zip(0..).map(move |(records, index)| {
-        ProducerBatch::new(Part { send, piece: (index, count), first: 0 }, partition, records, now)
-    })
-}
+#[doc(hidden)]
+#[allow(deprecated, reason = "the released path stays valid")]
+pub use crate::compat::names::batches_of;
 
 /// Returns whether a batch that contains only `record` would exceed the size limit `most`, in bytes.
 #[inline(always)]
@@ -211,7 +180,7 @@ pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
 /// Returns the size in bytes of a record with these offset and timestamp deltas from the start of its batch
 /// (`DefaultRecord.sizeInBytes`).
 #[inline]
-pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_delta: i64) -> u64 {
+pub(crate) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_delta: i64) -> u64 {
     let bytes = |bytes: Option<usize>| match bytes {
         None => varint_size(-1),
         Some(length) => varint_size(length as i64) + length as u64,

@@ -1,11 +1,9 @@
-//! Simulates an application that calls `send()` for many records in a loop ([`Command::ProduceEach`]). The producer's
+//! Simulates an application that calls `send()` for many records in a loop (the command `ProduceEach`). The producer's
 //! sender thread does not run during the loop.
 //!
 //! With message format v2, the records of one batch always succeed or fail together. The simulator therefore merges
 //! consecutive `send()` calls for the same batch into one call with one result. The merged call has the id of the first
 //! original call ([`Delivery::Taken`]). Merging does not change which partition or batch a record goes to.
-//!
-//! [`Command::ProduceEach`]: crate::command::Command::ProduceEach
 
 use super::Producer;
 use super::batches::is_larger_than;
@@ -13,6 +11,7 @@ use crate::command::{Delivery, ProducerRecord, SendId};
 use crate::ids::{Topic, TopicPartition};
 use crate::log::batch::MessageFormat;
 use crate::node::{Effect, Env};
+use crate::time::Timestamp;
 use bytes::Bytes;
 use std::vec::IntoIter;
 
@@ -22,14 +21,19 @@ impl Producer {
         first: SendId,
         topic: Topic,
         records: Vec<ProducerRecord>,
+        timestamps: &[Option<Timestamp>],
         env: &mut Env<'_>,
     ) {
+        assert!(
+            timestamps.is_empty() || timestamps.len() == records.len(),
+            "a list of timestamps must have an entry for each record"
+        );
         let to = TopicPartition { topic, partition: TopicPartition::UNKNOWN };
         let (mut send, mut records) = (first, records.into_iter());
         while let Some(record) = records.next() {
             let (key, value) = (record.key.clone(), record.value.clone());
             let (effects, left) = (env.effects.len(), records.len());
-            self.enqueue_send(send, to, vec![record], env);
+            self.enqueue_send(send, to, vec![record], timestamp_from_end(timestamps, left + 1), env);
             // Try to append the record to a batch now. Skip the attempt if an earlier record is already waiting for
             // buffer memory: no memory is freed during this loop, so this record must wait too.
             if !self.accumulator.is_exhausted {
@@ -39,7 +43,7 @@ impl Producer {
             // their batch is written or lost as a whole. Do not merge with format v1, where each record can be lost on
             // its own.
             if self.format == MessageFormat::V2 {
-                self.append_following_records(send, to, key, &mut records, env);
+                self.append_following_records(send, to, key, &mut records, timestamps, env);
             }
             let count = 1 + left - records.len();
             // Tell the application that the producer has accepted these records. Insert this notification before any
@@ -59,6 +63,7 @@ impl Producer {
         to: TopicPartition,
         key: Option<Bytes>,
         records: &mut IntoIter<ProducerRecord>,
+        timestamps: &[Option<Timestamp>],
         env: &Env<'_>,
     ) {
         let most = self.largest_record();
@@ -68,7 +73,7 @@ impl Producer {
         let stays = self.partitioner.stays_after(to.topic);
         while let [next, ..] = records.as_slice()
             && next.key == key
-            && next.timestamp().is_none()
+            && timestamp_from_end(timestamps, records.len()).is_none()
             && !is_larger_than(most, next, self.format)
             && batch.has_room(next, env.wall)
             && (!is_free || stays(batch.size() - before))
@@ -78,4 +83,9 @@ impl Producer {
         }
         self.partitioner.appended(partition, !is_free, batch.size() - before, false);
     }
+}
+
+/// Returns the timestamp of the first of the last `remaining` records, if the application has given it one.
+fn timestamp_from_end(timestamps: &[Option<Timestamp>], remaining: usize) -> Option<Timestamp> {
+    timestamps[timestamps.len().checked_sub(remaining)?]
 }

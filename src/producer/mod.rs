@@ -37,11 +37,10 @@ mod sequences_tests;
 mod split;
 #[cfg(test)]
 mod tests;
-mod timestamps;
 mod transactions;
 
 use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
-use crate::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
+use crate::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId, TransactionCommand};
 use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -243,16 +242,17 @@ impl Producer {
             || self.in_flight.iter().any(|request| request.batches().next().is_some())
     }
 
-    /// Handles the application's call to `send()`.
+    /// Handles the application's call to `send()`. A `timestamp` is only written into the batch. The producer measures
+    /// its timeouts with its own clock.
     fn on_send(
         &mut self,
         send: SendId,
         partition: TopicPartition,
-        mut records: Vec<ProducerRecord>,
+        records: Vec<ProducerRecord>,
+        timestamp: Option<Timestamp>,
         env: &mut Env<'_>,
     ) {
         assert!(!records.is_empty(), "a send must contain at least one record");
-        let timestamp = timestamps::take(&mut records);
         if self.is_closing {
             let (error, may_have_been_appended) = (ClientError::IllegalState, false);
             return env.push(Effect::Deliver(Delivery::Failed {
@@ -462,6 +462,14 @@ impl Producer {
         self.client.handle(input, env)
     }
 
+    /// Runs the sender loop until it can neither unblock a `send()` call nor advance `close()`.
+    fn end_step(&mut self, env: &mut Env<'_>) {
+        self.run(env);
+        while self.has_released_memory() || self.is_in_close() && self.continue_closing(env) {
+            self.run(env);
+        }
+    }
+
     /// Runs one iteration of the sender loop (`Sender.runOnce`), and computes the next wake-up time.
     fn run(&mut self, env: &mut Env<'_>) {
         if !self.has_sender {
@@ -513,17 +521,7 @@ fn size_at_most(records: &[ProducerRecord]) -> u64 {
 impl Node for Producer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match input {
-            Input::Command(Command::Produce { send, partition, records }) => {
-                self.enqueue_send(send, partition, records, env);
-            }
-            Input::Command(Command::ProduceEach { first, topic, records }) => {
-                self.on_many_sends(first, topic, records, env)
-            }
-            Input::Command(Command::Transaction(command)) => self.on_transaction(command, env),
-            Input::Command(Command::ShutDown) => self.enqueue_close(),
-            Input::Command(other) => {
-                unreachable!("a producer received a command that it does not support: {other:?}")
-            }
+            Input::Command(command) => return self.step_command(command.into(), env),
             _ if !self.has_sender => {}
             input => match self.on_network_input(input, env) {
                 None => {}
@@ -542,10 +540,26 @@ impl Node for Producer {
                 }
             },
         }
-        self.run(env);
-        while self.has_released_memory() || self.is_in_close() && self.continue_closing(env) {
-            self.run(env);
+        self.end_step(env);
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::Produce { send, partition, records, timestamp } => {
+                self.enqueue_send(send, partition, records, timestamp, env);
+            }
+            NodeCommand::ProduceEach { first, topic, records, timestamps } => {
+                self.on_many_sends(first, topic, records, &timestamps, env);
+            }
+            NodeCommand::Transaction(command) => self.on_transaction(command, env),
+            NodeCommand::CommitPrepared(identity) => {
+                self.resume_transaction(identity);
+                self.on_transaction(TransactionCommand::Commit, env);
+            }
+            NodeCommand::ShutDown => self.enqueue_close(),
+            other => unreachable!("a producer received a command that it does not support: {other:?}"),
         }
+        self.end_step(env);
     }
 
     fn deadline(&self) -> Option<Time> {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, broker, orders};
+use crate::command::Command;
 use crate::error::KafkaError;
 use crate::ids::Offset;
 use crate::log::batch::RecordSet;

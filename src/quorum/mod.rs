@@ -36,6 +36,8 @@ mod topic_control;
 mod topic_requests;
 
 use crate::admin::config_alteration::ConfigAlteration;
+#[doc(hidden)]
+pub use crate::compat::names::ControllerRules;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -51,9 +53,6 @@ use crate::metadata::version::MetadataVersion;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
-/// The settings for all behaviours that differ between Kafka releases. Despite its name, this alias of `Rules` covers
-/// all components, not only the KRaft controller.
-pub use crate::rules::Rules as ControllerRules;
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
 use cluster_control::BrokerSessions;

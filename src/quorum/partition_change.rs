@@ -261,9 +261,8 @@ impl<'a> PartitionChange<'a> {
     }
 }
 
-/// An alias for [`ElectionContext`], kept so that code which uses the type's old name still compiles.
 #[doc(hidden)]
-pub use ElectionContext as Circumstances;
+pub use crate::compat::names::Circumstances;
 
 #[cfg(test)]
 mod tests {

@@ -1,6 +1,7 @@
 //! The process of a KRaft node that has only the controller role (`ControllerServer`).
 
 use super::QuorumController;
+use crate::command::NodeCommand;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::ids::BrokerId;
@@ -8,7 +9,7 @@ use crate::log::log_manager::METADATA_TOPIC;
 use crate::log::meta_properties;
 use crate::messages::fetch::FetchPartition;
 use crate::messages::{Request, Route};
-use crate::node::{Channel, Command, Effect, Env, ExitReason, Input, Node, ReplyTo};
+use crate::node::{Channel, Effect, Env, ExitReason, Input, Node, ReplyTo};
 use crate::raft::QuorumConfig;
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::time::Time;
@@ -76,15 +77,39 @@ impl ControllerServer {
     pub fn controller(&self) -> &QuorumController {
         &self.controller
     }
+
+    /// Handles the Raft client's expired timers before an incoming event. As a result, a Raft leader that resumes after
+    /// a process pause resigns before it learns of the new leader.
+    fn begin_step(&mut self, env: &mut Env<'_>) {
+        if self.raft.deadline().is_some_and(|deadline| deadline <= env.now) {
+            self.raft.on_wake(env);
+        }
+    }
+
+    /// Passes the Raft client's events to the controller, and exits if the process has failed or has shut down.
+    fn end_step(&mut self, env: &mut Env<'_>) {
+        // Poll the Raft client again. The controller may have just given it records that are due to be appended.
+        self.raft.on_wake(env);
+        while let Some(event) = self.raft.next_event() {
+            if matches!(event, RaftEvent::Failed(_)) && self.raft.ends_process() {
+                return env.push(Effect::Exit(ExitReason::QuorumFailed));
+            }
+            self.controller.on_event(&event, &mut self.raft, env);
+            if self.controller.has_unsupported_version {
+                return env.push(Effect::Exit(ExitReason::QuorumFailed));
+            }
+        }
+        self.controller.take_snapshot(&mut self.raft, env);
+        if self.stops && self.raft.is_shut_down(env.now) {
+            env.push(Effect::Exit(ExitReason::ShutDown));
+        }
+    }
 }
 
 impl Node for ControllerServer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        // Handle the Raft client's expired timers before the incoming event. As a result, a Raft leader that resumes
-        // after a process pause resigns before it learns of the new leader.
-        if !matches!(input, Input::Start) && self.raft.deadline().is_some_and(|deadline| deadline <= env.now)
-        {
-            self.raft.on_wake(env);
+        if !matches!(input, Input::Start | Input::Command(_)) {
+            self.begin_step(env);
         }
         match input {
             Input::Start => {
@@ -108,30 +133,24 @@ impl Node for ControllerServer {
                 self.raft.on_wake(env);
                 self.controller.on_wake(&mut self.raft, env);
             }
-            Input::Command(Command::ShutDown) => {
+            Input::Command(command) => return self.step_command(command.into(), env),
+            Input::PeerGone { .. } | Input::Pushed { .. } | Input::Channel { .. } => {}
+        }
+        self.end_step(env);
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        self.begin_step(env);
+        match command {
+            NodeCommand::ShutDown => {
                 self.stops = true;
                 self.raft.shut_down(env);
             }
-            Input::Command(Command::ExpireSession(node)) => {
-                self.controller.give_up(node, &mut self.raft, env);
-            }
-            Input::Command(_) | Input::PeerGone { .. } | Input::Pushed { .. } | Input::Channel { .. } => {}
+            NodeCommand::ExpireSession(node) => self.controller.give_up(node, &mut self.raft, env),
+            // A controller ignores the commands for clients and admin tools.
+            _ => {}
         }
-        // Poll the Raft client again. The controller may have just given it records that are due to be appended.
-        self.raft.on_wake(env);
-        while let Some(event) = self.raft.next_event() {
-            if matches!(event, RaftEvent::Failed(_)) && self.raft.ends_process() {
-                return env.push(Effect::Exit(ExitReason::QuorumFailed));
-            }
-            self.controller.on_event(&event, &mut self.raft, env);
-            if self.controller.has_unsupported_version {
-                return env.push(Effect::Exit(ExitReason::QuorumFailed));
-            }
-        }
-        self.controller.take_snapshot(&mut self.raft, env);
-        if self.stops && self.raft.is_shut_down(env.now) {
-            env.push(Effect::Exit(ExitReason::ShutDown));
-        }
+        self.end_step(env);
     }
 
     fn deadline(&self) -> Option<Time> {

@@ -42,5 +42,5 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-/// The settings that select the behaviour of the simulated Kafka release. The Raft client reads only some of them.
-pub use crate::rules::Rules as QuorumRules;
+#[doc(hidden)]
+pub use crate::compat::names::QuorumRules;

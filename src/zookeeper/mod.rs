@@ -26,6 +26,7 @@ mod session_tests;
 #[cfg(test)]
 mod tests;
 
+use crate::command::NodeCommand;
 pub use crate::common::znode;
 use crate::ids::{BrokerId, ConnectionId, ControllerEpoch, NodeId, TopicPartition, ZkVersion};
 use crate::messages::Request;
@@ -33,7 +34,7 @@ use crate::messages::zookeeper::{
     Op, OpResult, Path, SessionId, Stat, WatchEvent, WatchKind, WatchedPaths, ZkError, ZooKeeperAnswer,
     ZooKeeperRequest, ZooKeeperResponse,
 };
-use crate::node::{Command, Effect, Env, Input, Node, ReplyTo};
+use crate::node::{Effect, Env, Input, Node, ReplyTo};
 use crate::note::{Note, ZooKeeperNote};
 use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
@@ -489,13 +490,19 @@ impl Node for ZooKeeper {
                 self.watches.forget(connection);
                 self.sessions.disconnect(connection);
             }
-            Input::Command(Command::ExpireSession(node)) => {
-                for session in self.sessions.of(node) {
-                    self.end_session(session, true, env);
-                }
-            }
+            Input::Command(command) => self.step_command(command.into(), env),
             Input::Start | Input::Wake => {}
             other => unreachable!("ZooKeeper cannot handle this input: {other:?}"),
+        }
+    }
+
+    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        let NodeCommand::ExpireSession(node) = command else {
+            unreachable!("ZooKeeper cannot handle this command: {command:?}")
+        };
+        self.expire(env);
+        for session in self.sessions.of(node) {
+            self.end_session(session, true, env);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Tests of the ZooKeeper server: the znode tree, watches and sessions.
 
 use super::*;
+use crate::command::Command;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch};
 use crate::testing::TestEnv;
 

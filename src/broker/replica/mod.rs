@@ -3,7 +3,6 @@
 pub mod checkpoints;
 mod current_leader;
 pub mod delete_records;
-mod deprecated;
 mod directories;
 pub mod epoch_end;
 pub mod fetch;

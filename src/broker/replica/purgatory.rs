@@ -177,12 +177,6 @@ impl<T: Delayed> Purgatory<T> {
         parked.into_iter().map(|(_, id)| id)
     }
 
-    /// The `index`-th request that watches `partition`, oldest first.
-    #[deprecated(since = "0.1.1", note = "use `watching`")]
-    pub fn watcher(&self, partition: TopicPartition, index: usize) -> Option<OperationId> {
-        self.watching(partition).nth(index)
-    }
-
     /// Whether any request watches `partition`.
     #[inline]
     pub fn is_watched(&self, partition: TopicPartition) -> bool {

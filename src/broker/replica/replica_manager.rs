@@ -432,7 +432,7 @@ impl ReplicaManager {
     }
 
     /// Makes the process exit if the disk has failed while the broker handled the current input.
-    pub(in crate::broker) fn exit_if_failed(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn exit_if_failed(&mut self, env: &mut Env<'_>) {
         if self.run_state == ManagerState::Failed {
             self.transition(ManagerState::Halted);
             self.note_fatal_error(env);

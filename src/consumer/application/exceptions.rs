@@ -20,7 +20,7 @@ pub(in crate::consumer) struct Exception {
 impl Application {
     /// Returns whether the application polls again after `poll` itself has thrown.
     pub(in crate::consumer) fn survives_exceptions(&self) -> bool {
-        self.options.after_exception != AfterException::Close
+        self.behaviour.after_exception != AfterException::Close
     }
 
     /// Returns a time before which every polled record was either processed or dropped after an exception. Returns
@@ -42,17 +42,17 @@ impl Application {
         offsets: Range<Offset>,
         batch: &RecordBatch,
     ) {
-        let options = &self.options;
-        if options.throws_on.is_empty() && options.throws_every.is_none() {
+        let behaviour = &self.behaviour;
+        if behaviour.throws_on.is_empty() && behaviour.throws_every.is_none() {
             return;
         }
         for record in batch.records().map_while(Result::ok).filter(|it| offsets.contains(&it.offset)) {
-            let is_listed = record.value.as_ref().is_some_and(|value| options.throws_on.contains(value));
-            let is_nth = options
+            let is_listed = record.value.as_ref().is_some_and(|value| behaviour.throws_on.contains(value));
+            let is_nth = behaviour
                 .throws_every
                 .is_some_and(|every| (record.offset.0 + 1) % i64::from(every.max(1)) == 0);
             let thrown = self.exceptions.get(&(partition, record.offset)).copied().unwrap_or(0);
-            if (is_listed || is_nth) && options.throws_times.is_none_or(|times| thrown < times) {
+            if (is_listed || is_nth) && behaviour.throws_times.is_none_or(|times| thrown < times) {
                 self.work.throwing.insert((partition, record.offset));
             }
         }
@@ -65,9 +65,9 @@ impl Application {
         let thrown = self.exceptions.entry((partition, offset)).or_default();
         *thrown += 1;
         let is_working = matches!(self.doing, Doing::Works { .. });
-        let then = match self.options.after_exception {
+        let then = match self.behaviour.after_exception {
             _ if !is_working => AfterException::Close,
-            AfterException::Retry if *thrown >= self.options.attempts => AfterException::SkipRecord,
+            AfterException::Retry if *thrown >= self.behaviour.attempts => AfterException::SkipRecord,
             then => then,
         };
         let mut seeks = BTreeMap::new();

@@ -316,9 +316,8 @@ pub fn validate_cooperative(
     }
 }
 
-/// An alias of [`CustomAssignment`], for code that uses its former name.
 #[doc(hidden)]
-pub use CustomAssignment as Deals;
+pub use crate::compat::names::Deals;
 
 #[cfg(test)]
 mod tests;

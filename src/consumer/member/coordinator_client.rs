@@ -137,7 +137,12 @@ impl Consumer {
         Some(calls.remove(index).1)
     }
 
-    pub(super) fn on_member_response(&mut self, call: CallId, response: Response, env: &mut Env<'_>) {
+    pub(in crate::consumer) fn on_member_response(
+        &mut self,
+        call: CallId,
+        response: Response,
+        env: &mut Env<'_>,
+    ) {
         let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
         let now = env.now;
         let member = self.member_mut();

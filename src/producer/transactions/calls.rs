@@ -15,7 +15,7 @@ use crate::ids::TopicPartition;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::producer::closing::Ending;
-use crate::time::Time;
+use crate::time::{Time, Timestamp};
 use std::collections::VecDeque;
 
 /// The result of a transactional operation.
@@ -28,7 +28,7 @@ pub(super) type Operation = u32;
 /// A call to the producer that is queued until the application's previous call has returned.
 #[derive(Clone, Debug)]
 enum Action {
-    Send(SendId, TopicPartition, Vec<ProducerRecord>),
+    Send(SendId, TopicPartition, Vec<ProducerRecord>, Option<Timestamp>),
     Call(TransactionCommand),
     Close,
 }
@@ -211,11 +211,14 @@ impl Producer {
         send: SendId,
         partition: TopicPartition,
         records: Vec<ProducerRecord>,
+        timestamp: Option<Timestamp>,
         env: &mut Env<'_>,
     ) {
         match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Action::Send(send, partition, records)),
-            None => self.on_send(send, partition, records, env),
+            Some(transactions) => {
+                transactions.calls.next.push_back(Action::Send(send, partition, records, timestamp))
+            }
+            None => self.on_send(send, partition, records, timestamp, env),
         }
     }
 
@@ -275,8 +278,8 @@ impl Producer {
     pub(super) fn run_application(&mut self, env: &mut Env<'_>) {
         while self.application_can_run() {
             match self.transactions_mut().calls.next.pop_front() {
-                Some(Action::Send(send, partition, records)) => {
-                    self.on_send(send, partition, records, env);
+                Some(Action::Send(send, partition, records, timestamp)) => {
+                    self.on_send(send, partition, records, timestamp, env);
                     self.admit(env);
                 }
                 Some(Action::Call(command)) if self.is_closing => {

@@ -13,15 +13,23 @@ impl Producer {
             .filter(|_| transactions.state == State::InTransaction && transactions.is_started && is_flushed)
     }
 
+    /// Returns whether the producer is transactional and has made no transactional call.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn can_resume_transaction(&self) -> bool {
+        let is_unused = self.transactions.as_ref().is_some_and(|it| it.state == State::Uninitialized);
+        is_unused && self.sequences.is_some()
+    }
+
     /// Continues the transaction with this producer id and epoch, without `initTransactions`, which would abort it.
     /// Returns false and changes nothing unless the producer is transactional and has made no transactional call.
     pub fn resume_transaction(&mut self, identity: (i64, i16)) -> bool {
-        let (Some(transactions), Some(sequences)) = (&mut self.transactions, &mut self.sequences) else {
+        let (true, Some(transactions), Some(sequences)) =
+            (self.can_resume_transaction(), &mut self.transactions, &mut self.sequences)
+        else {
             return false;
         };
-        if transactions.state != State::Uninitialized {
-            return false;
-        }
         for state in [State::Initializing, State::Ready, State::InTransaction] {
             transactions.transition_to(state);
         }
