@@ -4,7 +4,7 @@ import { after } from "./run.js";
 import { few, h } from "./dom.js";
 import { currentLeader, lacking } from "./records.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 
 /** The number of partitions whose missing records are named. */
 const ALERTS = 2;
@@ -25,7 +25,7 @@ export function wasElectedOutsideIsr(partition, leader, event) {
   return before.isr.length > 0 || lacking(partition, leader, event).length > 0;
 }
 
-/** @param {Moment} moment */
+/** @param {ViewContext} context */
 export function alerts({ run, event }) {
   /** @type {string[][]} */
   const [losses, leaderless, deposed] = [[], [], []];

@@ -12,13 +12,13 @@ import { h, scrollable } from "./dom.js";
  */
 export function ledTo(run, place) {
   const { story, why } = run.trace;
-  const told = story[place];
-  if (!told) return [];
-  const property = told.kind === "violated" ? told.text.split("\n")[0] : null;
+  const storyLine = story[place];
+  if (!storyLine) return [];
+  const property = storyLine.kind === "violated" ? storyLine.text.split("\n")[0] : null;
   const known = why.find(({ of }) => of === property);
   if (known) return known.story.filter((other) => other !== place);
-  if (told.node === undefined) return [];
-  const chain = run.chain(told.event);
+  if (storyLine.node === undefined) return [];
+  const chain = run.chain(storyLine.event);
   return story.flatMap((other, index) => (index < place && other.node !== undefined && chain.has(other.event) ? [index] : []));
 }
 

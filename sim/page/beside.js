@@ -5,7 +5,7 @@ import { h, inSeconds } from "./dom.js";
 import { replicas } from "./logs.js";
 
 /** @typedef {import("./run.js").Run} Run */
-/** @typedef {import("./run.js").Told} Told */
+/** @typedef {import("./run.js").StoryLine} StoryLine */
 
 /**
  * Returns the label that distinguishes `run` from `other`: its release or its overridden settings.
@@ -21,14 +21,14 @@ export function called(run, other) {
  * Returns the first line at which two stories differ, from each story, or null if they do not differ.
  * @param {Run} run
  * @param {Run} other
- * @returns {{ one: Told | undefined, two: Told | undefined, place: number } | null}
+ * @returns {{ one: StoryLine | undefined, two: StoryLine | undefined, place: number } | null}
  */
 export function parting(run, other) {
   const facts = (/** @type {Run} */ of) => of.trace.story.filter(({ node, kind }) => node !== undefined || kind === "violated");
   const [all, others] = [facts(run), facts(other)];
   // Some releases store no leader epoch with a record. Do not count that as a difference.
-  const plain = (/** @type {Told | undefined} */ told) => told && `${told.who} ${told.text.replace(/@\d+/g, "")}`;
-  const differs = (/** @type {Told} */ told, /** @type {number} */ index) => plain(told) !== plain(others[index]);
+  const plain = (/** @type {StoryLine | undefined} */ storyLine) => storyLine && `${storyLine.who} ${storyLine.text.replace(/@\d+/g, "")}`;
+  const differs = (/** @type {StoryLine} */ storyLine, /** @type {number} */ index) => plain(storyLine) !== plain(others[index]);
   const index = all.findIndex(differs);
   if (index < 0 && all.length === others.length) return null;
   const place = index < 0 ? all.length : index;
@@ -37,22 +37,22 @@ export function parting(run, other) {
 
 /**
  * Renders the other run at the time of this run's selected event.
- * @param {import("./run.js").Moment} moment
+ * @param {import("./run.js").ViewContext} context
  * @param {Run} other
  */
-export function beside(moment, other) {
-  const { run, event, since } = moment;
+export function beside(context, other) {
+  const { run, event, since } = context;
   const there = other.eventAt(run.times[event]);
   const before = other.eventAt(run.times[since]);
-  const told = other.trace.story.filter((line) => line.node !== undefined && line.event <= there).pop();
-  const name = moment.partition?.name;
+  const storyLine = other.trace.story.filter((line) => line.node !== undefined && line.event <= there).pop();
+  const name = context.partition?.name;
   const partition = other.trace.partitions.find((one) => one.name === name);
   return h(
     "section",
     { class: "beside" },
     h("h2", {}, `Second run: ${called(other, run)}`, h("small", {}, " at the same time")),
-    told && h("p", {}, h("span", { class: "time" }, `${Math.floor(told.time)} `), h("b", {}, `${told.who} `), told.text),
-    partition && replicas({ ...moment, run: other, event: there, since: before, record: undefined }, partition),
+    storyLine && h("p", {}, h("span", { class: "time" }, `${Math.floor(storyLine.time)} `), h("b", {}, `${storyLine.who} `), storyLine.text),
+    partition && replicas({ ...context, run: other, event: there, since: before, record: undefined }, partition),
   );
 }
 
@@ -63,9 +63,9 @@ export function beside(moment, other) {
  */
 export function comparison(run, other) {
   const parts = parting(run, other);
-  const says = (/** @type {Told | undefined} */ told) => (told ? `${inSeconds(Math.floor(told.time))}: ${told.who ?? "VIOLATED"} ${told.text.split("\n")[0]}` : "no further events");
-  const row = (/** @type {Run} */ one, /** @type {Run} */ two, /** @type {Told | undefined} */ told) =>
-    h("tr", {}, h("th", { scope: "row" }, called(one, two)), h("td", {}, says(told)), h("td", { class: one.trace.end?.is_broken ? "verdict broken" : "" }, one.trace.end?.in_full));
+  const says = (/** @type {StoryLine | undefined} */ storyLine) => (storyLine ? `${inSeconds(Math.floor(storyLine.time))}: ${storyLine.who ?? "VIOLATED"} ${storyLine.text.split("\n")[0]}` : "no further events");
+  const row = (/** @type {Run} */ one, /** @type {Run} */ two, /** @type {StoryLine | undefined} */ storyLine) =>
+    h("tr", {}, h("th", { scope: "row" }, called(one, two)), h("td", {}, says(storyLine)), h("td", { class: one.trace.end?.is_broken ? "verdict broken" : "" }, one.trace.end?.in_full));
   const head = h("tr", {}, ...["", "first difference", "result"].map((name) => h("th", { scope: "col" }, name)));
   return [
     h("h2", {}, "Side by side"),

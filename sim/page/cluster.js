@@ -6,7 +6,7 @@ import { replicas, SHAPES } from "./logs.js";
 import { isGrouped, nodeRows } from "./nodes.js";
 import { Links } from "./links.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 
 /** The number of topics in the summary. Those with problems come first. */
 const TOPICS = 8;
@@ -24,16 +24,16 @@ export class Diagram {
   }
 
   /**
-   * @param {Moment} moment
+   * @param {ViewContext} context
    * @param {import("./rows.js").Arrow | null} arrow
    */
-  show(moment, arrow) {
-    patch(this.tiers, nodeRows(moment));
-    this.links.draw(moment, this.element, arrow);
+  show(context, arrow) {
+    patch(this.tiers, nodeRows(context));
+    this.links.draw(context, this.element, arrow);
   }
 }
 
-/** Counts each topic's partitions by their state. Each count selects one such partition. @param {Moment} moment */
+/** Counts each topic's partitions by their state. Each count selects one such partition. @param {ViewContext} context */
 function topicSummary({ run, event }) {
   const stateOf = (/** @type {import("./run.js").Partition} */ partition) => {
     const agreed = after(partition.agreed, event);
@@ -51,13 +51,13 @@ function topicSummary({ run, event }) {
   return h("section", {}, h("h2", {}, "Partitions by topic"), ...lines, topics.length > TOPICS && h("small", {}, `and ${topics.length - TOPICS} more topics`));
 }
 
-/** Renders what follows the diagram. @param {Moment} moment */
-export function clusterView(moment) {
-  const { run, partition } = moment;
+/** Renders what follows the diagram. @param {ViewContext} context */
+export function clusterView(context) {
+  const { run, partition } = context;
   const tiles = `${SHAPES.leader} partitions led · ${SHAPES.follower} partitions followed · boxed roles and links are those of ${partition?.name} · `;
   return [
     h("p", { class: "key" }, isGrouped(run) && partition && tiles, "A cell is a batch of records, with its leader epoch (e0, e1). Records left of the high watermark ", h("span", { class: "mark" }), " are committed. ISR: the in-sync replicas."),
-    run.trace.partitions.length > 3 && topicSummary(moment),
-    partition && replicas(moment, partition),
+    run.trace.partitions.length > 3 && topicSummary(context),
+    partition && replicas(context, partition),
   ];
 }

@@ -30,7 +30,7 @@ const TIMER_NOTES = {
   transaction: "; checked periodically",
 };
 
-/** @param {import("./run.js").Moment} moment */
+/** @param {import("./run.js").ViewContext} context */
 export function countdowns({ run, event, micros }) {
   const timers = after(run.trace.timers, event) ?? [];
   // Several nodes can wait for the same thing. The timer that ends first stands for the others.

@@ -9,7 +9,7 @@ export class Filter {
    * @param {() => void} onChange
    */
   constructor(run, rows, onChange) {
-    const active = new Set(rows.flatMap(({ told, arrow }) => [told?.node, arrow?.from, arrow?.to]));
+    const active = new Set(rows.flatMap(({ storyLine, arrow }) => [storyLine?.node, arrow?.from, arrow?.to]));
     this.text = h("input", { type: "search", placeholder: "Search", "aria-label": "Search the story", oninput: onChange });
     this.node = h("select", { "aria-label": "Filter by node", onchange: onChange }, h("option", { value: "" }, "all nodes"), ...run.trace.nodes.map(({ name }, node) => active.has(node) && h("option", { value: node }, name)));
     this.messages = h("input", { type: "checkbox", onchange: onChange });
@@ -29,12 +29,12 @@ export class Filter {
    */
   apply(rows, selected) {
     const [text, node] = [this.text.value.trim().toLowerCase(), this.node.value];
-    const matching = rows.filter(({ told, arrow, matters }) => {
+    const matching = rows.filter(({ storyLine, arrow, matters }) => {
       if (!matters && !this.messages.checked) return false;
-      if (node !== "" && ![told?.node, arrow?.from, arrow?.to].includes(Number(node))) return false;
-      return [told?.kind === "violated" ? told.kind : told?.who, told?.text, told?.rule?.name, arrow?.words].join(" ").toLowerCase().includes(text);
+      if (node !== "" && ![storyLine?.node, arrow?.from, arrow?.to].includes(Number(node))) return false;
+      return [storyLine?.kind === "violated" ? storyLine.kind : storyLine?.who, storyLine?.text, storyLine?.rule?.name, arrow?.words].join(" ").toLowerCase().includes(text);
     });
-    this.count.textContent = text || node ? `${matching.length} found${rows.at(-1)?.told?.kind === "asks" ? " before the open question" : ""}` : "";
+    this.count.textContent = text || node ? `${matching.length} found${rows.at(-1)?.storyLine?.kind === "asks" ? " before the open question" : ""}` : "";
     return [...new Set([...(matching.length > 0 ? matching : [selected]), ...rows.slice(-1)])];
   }
 }

@@ -6,7 +6,7 @@ import { few, h } from "./dom.js";
 import { latestLeader } from "./records.js";
 import { stoppedLook, timeTrack, trackAxis, trackRow } from "./tracks.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Group} Group */
 /** @typedef {import("./run.js").Trace["owners"]} Members */
 
@@ -33,7 +33,7 @@ const isListed = (group, node, event) => after(group.state, event)?.members.some
 
 /**
  * Returns the offset that the members have processed most often, and how often.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Members} members
  * @param {string} partition
  */
@@ -48,10 +48,10 @@ function mostRepeated({ run, event }, members, partition) {
   return most;
 }
 
-/** @param {Moment} moment @param {Group} group */
-function generationRow(moment, group) {
-  const { run, event } = moment;
-  const track = timeTrack(moment, [group.state], (at) => {
+/** @param {ViewContext} context @param {Group} group */
+function generationRow(context, group) {
+  const { run, event } = context;
+  const track = timeTrack(context, [group.state], (at) => {
     const state = after(group.state, at);
     if (!state) return { kind: "bad", prefix: "no coordinator has it ", label: "✕" };
     if (state.state === "Stable") return { kind: "by-2", prefix: "generation ", label: String(state.generation) };
@@ -62,9 +62,9 @@ function generationRow(moment, group) {
   return trackRow("generation", track, now ? `${now.state}, generation ${now.generation}` : "no coordinator has the group", awaited.length > 0 && h("span", { class: "lacks" }, `waits for ${few(awaited, 1)}`));
 }
 
-/** @param {Moment} moment @param {Group} group @param {Members} members */
-function ownerRows(moment, group, members) {
-  const { run, event } = moment;
+/** @param {ViewContext} context @param {Group} group @param {Members} members */
+function ownerRows(context, group, members) {
+  const { run, event } = context;
   const topicOf = (/** @type {string} */ name) => name.replace(/-\d+$/, "");
   const topics = new Set([...Object.keys(group.committed), ...members.flatMap(({ owns }) => owns.flatMap(([, own]) => own?.partitions ?? []))].map(topicOf));
   const all = run.trace.partitions.filter(({ name, agreed }) => topics.has(topicOf(name)) && after(agreed, event)).map((partition) => {
@@ -74,51 +74,51 @@ function ownerRows(moment, group, members) {
     return { partition, committed, lag: end - (committed ?? start) };
   });
   const worst = new Set([...all].sort((one, other) => other.lag - one.lag).slice(0, GROUP_TRACKS));
-  const rows = all.filter((one) => worst.has(one) || one.partition === moment.partition).map(({ partition: { name }, committed, lag }) => {
+  const rows = all.filter((one) => worst.has(one) || one.partition === context.partition).map(({ partition: { name }, committed, lag }) => {
     const ownersAt = (/** @type {number} */ at) => members.filter(({ node, owns }) => after(owns, at)?.partitions.includes(name) && isListed(group, node, at));
-    const track = timeTrack(moment, [group.state, ...members.map(({ owns }) => owns)], (at) => {
+    const track = timeTrack(context, [group.state, ...members.map(({ owns }) => owns)], (at) => {
       const owners = ownersAt(at);
       if (owners.length === 0) return { kind: "bad", prefix: "no running owner ", label: "∅" };
       if (owners.length > 1) return { kind: "bad", prefix: `${few(owners.map(({ node }) => run.name(node)))}: `, label: `${owners.length} owners` };
       const [, prefix = "", label = ""] = /^(.*?)(\d*)$/.exec(run.name(owners[0].node)) ?? [];
       return { kind: `by-${members.indexOf(owners[0]) % 6}`, prefix, label };
     });
-    const { offset, times } = mostRepeated(moment, members, name);
+    const { offset, times } = mostRepeated(context, members, name);
     const progress = committed === null ? `no commit, lag ${lag}` : `committed ${committed}, lag ${lag}`;
     return trackRow(name, track, h("b", {}, few(ownersAt(event).map(({ node }) => run.name(node))) || "∅"), ` · ${progress}`, times > 1 && h("span", { class: "lacks bad" }, `offset ${offset} processed ${times} times`));
   });
   return [...rows, all.length > rows.length && h("small", {}, `and ${all.length - rows.length} more partitions, none with more lag`)];
 }
 
-/** @param {Moment} moment @param {Group} group @param {Members[0]} member */
-function memberRow(moment, group, { node, owns }) {
-  const { run, event } = moment;
+/** @param {ViewContext} context @param {Group} group @param {Members[0]} member */
+function memberRow(context, group, { node, owns }) {
+  const { run, event } = context;
   const { activity = [], failed_commits: failures = [] } = run.trace.consumers.find((consumer) => consumer.node === node) ?? {};
   const lookAt = (/** @type {number} */ at) => {
-    const [life, doing] = [run.life(node, at), after(activity, at)];
-    if (life !== "up") return stoppedLook(life);
+    const [status, doing] = [run.status(node, at), after(activity, at)];
+    if (status !== "up") return stoppedLook(status);
     if (!doing) return null;
     if (!isListed(group, node, at) && after(owns, at)?.partitions.length) return { kind: "bad", prefix: `${doing}, `, label: "removed" };
     const [kind, label] = ACTIVITIES[doing] ?? ["waiting", "…"];
     return { kind, prefix: `${doing} `, label };
   };
   const [now, failed] = [lookAt(event), failures.filter((at) => at <= event).length];
-  const track = timeTrack(moment, [activity, group.state, owns, run.trace.nodes[node].life], lookAt, failures);
+  const track = timeTrack(context, [activity, group.state, owns, run.trace.nodes[node].life], lookAt, failures);
   return trackRow(run.name(node), track, now?.prefix ?? "not subscribed", now?.label === "removed" && "but not in the group", failed > 0 && h("span", { class: "lacks bad" }, `✕ failed commits: ${failed}`));
 }
 
-/** @param {Moment} moment */
-export function groupView(moment) {
-  const { run, event, group } = moment;
+/** @param {ViewContext} context */
+export function groupView(context) {
+  const { run, event, group } = context;
   if (!group) return [];
   const members = run.trace.owners.filter(({ owns }) => owns.some(([, own]) => own?.group === group.name));
   const coordinator = after(group.state, event)?.coordinator;
   const isPolling = (/** @type {Members[0]} */ { node }) => Number(after(run.trace.consumers.find((consumer) => consumer.node === node)?.activity ?? [], event) === "polling");
   const shown = new Set([...members].sort((one, other) => isPolling(one) - isPolling(other)).slice(0, GROUP_TRACKS));
   return [
-    h("section", {}, h("h2", {}, `Group ${group.name}`, coordinator !== undefined && h("small", {}, ` coordinator: ${run.name(coordinator)}`)), trackAxis(moment), generationRow(moment, group)),
-    h("section", {}, h("h2", {}, "Owner of each partition"), ...ownerRows(moment, group, members)),
-    h("section", {}, h("h2", {}, "What each member is doing"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(moment, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
+    h("section", {}, h("h2", {}, `Group ${group.name}`, coordinator !== undefined && h("small", {}, ` coordinator: ${run.name(coordinator)}`)), trackAxis(context), generationRow(context, group)),
+    h("section", {}, h("h2", {}, "Owner of each partition"), ...ownerRows(context, group, members)),
+    h("section", {}, h("h2", {}, "What each member is doing"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(context, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
     h("p", { class: "key" }, "∅ no running owner · ■ processing · … joining · ↻ rebalancing · ∞ spinning: a busy loop in poll · removed: no longer in the group, but still has partitions · lag: high watermark minus the committed offset, or else the log start offset"),
   ];
 }

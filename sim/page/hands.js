@@ -54,7 +54,7 @@ export class Hands {
       resumes = false;
       this.request({ [verb]: name });
     };
-    const buttons = NODE_STEPS[run.life(node, event)].filter(([verb]) => applies(verb)).map(([verb, label]) => h("button", { type: "button", title: STEP_EFFECTS[verb], onclick: () => choose(verb) }, `${label} ${name}`));
+    const buttons = NODE_STEPS[run.status(node, event)].filter(([verb]) => applies(verb)).map(([verb, label]) => h("button", { type: "button", title: STEP_EFFECTS[verb], onclick: () => choose(verb) }, `${label} ${name}`));
     this.menu.replaceChildren(...buttons, h("button", { type: "button" }, "Cancel"), h("small", {}, "The step replaces all later steps."));
     this.menu.setAttribute("aria-label", name);
     this.menu.onclose = () => resumes && player.play();

@@ -21,7 +21,7 @@ function eventsOnReplica(run, partition, replica, id) {
     const isStored = (/** @type {number} */ event) => from <= event && event < (until ?? Infinity);
     events.push([until, `${broker}: ${own.some((copy) => copy.from === until) ? "rewritten by the cleaner" : REMOVALS[removal ?? ""]}`]);
     if (own.some((copy) => copy.until === from)) continue;
-    const hasStarted = run.life(replica.node, from - 1) === "down";
+    const hasStarted = run.status(replica.node, from - 1) === "down";
     events.push([from, hasStarted ? `${broker} finds it on its disk` : leads(from) ? `${broker}, the leader, appends it at offset ${base}` : `${broker} copies it`]);
     const committed = replica.high_watermark.find(([event, offset]) => isStored(event) && offset > last)?.[0];
     if (committed !== undefined && leads(committed)) events.push([committed, `the high watermark of ${broker} passes it`]);
@@ -36,7 +36,7 @@ function eventsOnReplica(run, partition, replica, id) {
 
 /**
  * Renders the events of the followed batch. Each is a button that goes to its moment.
- * @param {import("./run.js").Moment} moment
+ * @param {import("./run.js").ViewContext} context
  * @param {number} limit later events are left out, because they would answer an open question
  */
 export function journey({ run, event: now, record }, limit) {

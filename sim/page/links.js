@@ -5,7 +5,7 @@ import { after, HELD, IDLE, LOST } from "./run.js";
 import { h, patch, prefersReducedMotion, svg } from "./dom.js";
 import { isGrouped } from "./nodes.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {[x: number, y: number]} Point */
 /** A quadratic curve. @typedef {[start: Point, control: Point, end: Point]} Curve */
 
@@ -78,34 +78,34 @@ export class Links {
     return one && other && from !== to ? curveBetween(one, other) : null;
   }
 
-  /** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {Moment} moment */
+  /** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {ViewContext} context */
   inUse({ run, event, micros, partition }) {
     // At the start of the run, no message has been sent yet.
     const until = Math.max(event, run.eventAt(run.times[0] + 1e6));
     const recent = [...this.traffic.values()].flatMap((messages) => after(messages, until) ?? []).filter(({ sent }) => run.times[sent] >= micros - IN_USE);
     // The trace has no ZooKeeper pings.
     const sessions = run.ofKind("zookeeper").flatMap((server) => run.ofKind("broker").map((broker) => [server, broker]));
-    const all = [...recent.map(({ from, to }) => [from, to]), ...sessions].filter((ends) => ends.every((node) => run.life(node, event) !== "down"));
+    const all = [...recent.map(({ from, to }) => [from, to]), ...sessions].filter((ends) => ends.every((node) => run.status(node, event) !== "down"));
     if (!isGrouped(run)) return all;
     const agreed = partition && after(partition.agreed, event);
     return all.filter((ends) => ends.includes(agreed?.leader ?? -1) && ends.every((node) => run.trace.nodes[node].kind !== "broker" || agreed?.assigned.includes(node)));
   }
 
   /**
-   * @param {Moment} moment
+   * @param {ViewContext} context
    * @param {HTMLElement} diagram
    * @param {import("./rows.js").Arrow | null} arrow the selected message
    */
-  draw(moment, diagram, arrow) {
-    const { run, event } = moment;
+  draw(context, diagram, arrow) {
+    const { run, event } = context;
     const origin = diagram.getBoundingClientRect();
     this.boxes = new Map([...diagram.querySelectorAll("[data-box]")].map((box) => {
       const { x, y, width, height } = box.getBoundingClientRect();
       return [Number(box.getAttribute("data-box")), new DOMRect(x - origin.x, y - origin.y, width, height)];
     }));
     const cuts = after(run.trace.cuts, event) ?? [];
-    const held = this.held.filter(({ sent, ended, from, to }) => sent <= event && event < (ended ?? Infinity) && [from, to].every((node) => run.life(node, event) !== "down"));
-    const ends = [...(arrow ? [[arrow.from, arrow.to]] : []), ...held.map(({ from, to }) => [from, to]), ...this.inUse(moment), ...cuts];
+    const held = this.held.filter(({ sent, ended, from, to }) => sent <= event && event < (ended ?? Infinity) && [from, to].every((node) => run.status(node, event) !== "down"));
+    const ends = [...(arrow ? [[arrow.from, arrow.to]] : []), ...held.map(({ from, to }) => [from, to]), ...this.inUse(context), ...cuts];
     this.drawn = new Set([...new Set(ends.map(([one, other]) => linkKey(one, other)))].slice(0, isGrouped(run) ? LINKS : undefined));
     /** @type {HTMLElement[]} */
     const labels = [];
@@ -136,7 +136,7 @@ export class Links {
 
   /**
    * Moves the latest message of each link that was sent after the event `since`.
-   * @param {Moment} moment
+   * @param {ViewContext} context
    * @param {number} since
    * @param {number} speed
    */

@@ -23,14 +23,14 @@ function queueBox(name, length) {
   return h("div", { class: "stage" }, h("b", {}, name), h("span", { "aria-hidden": "true" }, "▮".repeat(Math.min(length, SYMBOLS)), length > SYMBOLS && "…"), h("small", {}, `${length} waiting`));
 }
 
-/** @param {import("./run.js").Moment} moment */
+/** @param {import("./run.js").ViewContext} context */
 export function loadView({ run, event }) {
   const all = run.trace.load.map(({ node, state }) => ({ node, state: after(state, event) }));
   const busiest = new Set([...all].sort((one, other) => (other.state?.[1] ?? 0) - (one.state?.[1] ?? 0)).slice(0, LOADED_BROKERS));
   const brokers = all.filter((broker) => busiest.has(broker)).map(({ node, state }) => {
-    const life = run.life(node, event);
-    const stages = state ? [threadPool("network threads", state[0]), queueBox("→ request queue", state[1]), threadPool("→ handler threads", state[2]), queueBox("→ response queue", state[3])] : [life !== "down" && "no machine limits yet"];
-    return h("div", { class: "pipeline", "data-broker": run.name(node) }, h("b", {}, run.name(node), life !== "up" && h("span", { class: "lacks bad" }, life)), ...stages);
+    const status = run.status(node, event);
+    const stages = state ? [threadPool("network threads", state[0]), queueBox("→ request queue", state[1]), threadPool("→ handler threads", state[2]), queueBox("→ response queue", state[3])] : [status !== "down" && "no machine limits yet"];
+    return h("div", { class: "pipeline", "data-broker": run.name(node) }, h("b", {}, run.name(node), status !== "up" && h("span", { class: "lacks bad" }, status)), ...stages);
   });
   const sample = run.trace.samples.filter((at) => at <= event).pop() ?? event;
   return [

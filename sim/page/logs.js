@@ -4,7 +4,7 @@ import { after } from "./run.js";
 import { few, h } from "./dom.js";
 import { copiesOf, isCleanup, isRemoved, lacking, outcomes, REMOVALS, stored } from "./records.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
 /** @typedef {import("./records.js").Copy} Copy */
@@ -21,7 +21,7 @@ export const PARTS = { leader: "leader", follower: "follower", neither: "no role
 
 /**
  * Renders a batch as a button that follows it.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Copy} copy
  * @param {(string | false | undefined)[]} states further classes
@@ -74,13 +74,13 @@ export const labelledFlag = (kind, offset, label) => ({ offset, element: h("span
 /**
  * Renders the end of a log, with bars at the last stable offset and the high watermark, and the batches that have just
  * been removed.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Replica} replica
  * @param {number} most the number of batches to show
  */
-export function logLine(moment, partition, replica, most) {
-  const { run, event, since } = moment;
+export function logLine(context, partition, replica, most) {
+  const { run, event, since } = context;
   const { part } = run.part(replica, event);
   if (part === "unknown") return [h("small", {}, "unknown until the broker restarts")];
   const [mark, stable] = part === "down" ? [] : [after(replica.high_watermark, event), after(replica.last_stable_offset ?? [], event)];
@@ -92,25 +92,25 @@ export function logLine(moment, partition, replica, most) {
   if (mark !== undefined) flags.push({ offset: mark, element: h("span", { class: "mark", title: `high watermark ${mark}: records to the left are committed` }) });
   const copies = stored(partition, replica, event);
   const states = outcomes(replica, copies, event);
-  const line = withFlags(copies, flags, (copy, index) => index >= copies.length - most && batchCell(moment, partition, copy, [states.get(copy), copy.base >= (mark ?? Infinity) && "uncommitted"]));
+  const line = withFlags(copies, flags, (copy, index) => index >= copies.length - most && batchCell(context, partition, copy, [states.get(copy), copy.base >= (mark ?? Infinity) && "uncommitted"]));
   const gone = copiesOf(partition, replica).filter((copy) => isRemoved(copy, event) && !isRemoved(copy, since));
-  return [...line, ...gone.slice(0, most).map((copy) => batchCell(moment, partition, copy, ["gone"]))];
+  return [...line, ...gone.slice(0, most).map((copy) => batchCell(context, partition, copy, ["gone"]))];
 }
 
 /**
  * Renders whether a replica is in the ISR of the cluster metadata.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Replica} replica
  */
 export function isrLabel({ run, event }, partition, replica) {
   if (!after(partition.agreed, event)?.isr.includes(replica.node)) return h("span", { class: "out" }, "not in the ISR");
-  return run.life(replica.node, event) === "up" ? h("span", { class: "in" }, "in the ISR") : h("span", { class: "in stale" }, "still in the ISR");
+  return run.status(replica.node, event) === "up" ? h("span", { class: "in" }, "in the ISR") : h("span", { class: "in stale" }, "still in the ISR");
 }
 
 /**
  * Renders the acknowledged batches that a replica lacks, and says whether it had them before.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Replica} replica
  */
@@ -118,17 +118,17 @@ export function lackNote({ run, event }, partition, replica) {
   const missing = lacking(partition, replica, event);
   if (missing.length === 0 || run.part(replica, event).part === "unknown") return null;
   const own = copiesOf(partition, replica).find((copy) => copy.id === missing[0].id && isRemoved(copy, event) && !isCleanup(copy));
-  const rule = own && run.trace.story.find((told) => told.event === own.until && told.fact?.kind === "Truncated")?.rule;
+  const rule = own && run.trace.story.find((storyLine) => storyLine.event === own.until && storyLine.fact?.kind === "Truncated")?.rule;
   return h("span", { class: own ? "lacks bad" : "lacks" }, `lacks acknowledged ${few(missing.map(({ name }) => name))}`, own?.removal && ` (${missing.length > 1 ? `${own.name} ` : ""}${REMOVALS[own.removal]}${rule?.value === "to-high-watermark" ? " to its high watermark" : ""})`);
 }
 
 /**
  * Renders all replicas of a partition.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  */
-export function replicas(moment, partition) {
-  const { run, event } = moment;
+export function replicas(context, partition) {
+  const { run, event } = context;
   const agreed = after(partition.agreed, event);
   if (!agreed) return h("section", { class: "partition" }, h("h2", {}, partition.name), h("p", {}, "does not exist at this time"));
   const leader = agreed.leader === null ? "none" : run.name(agreed.leader);
@@ -141,8 +141,8 @@ export function replicas(moment, partition) {
       { class: `replica ${part}`, "data-node": run.name(replica.node), "data-part": part },
       h("th", { scope: "row" }, h("span", { class: "shape", "aria-hidden": "true" }, SHAPES[part]), run.name(replica.node)),
       h("td", { class: "part" }, PARTS[part], epoch >= 0 && h("small", {}, ` epoch ${epoch}`)),
-      h("td", {}, isrLabel(moment, partition, replica)),
-      h("td", { class: "log" }, ...logLine(moment, partition, replica, CELLS)),
+      h("td", {}, isrLabel(context, partition, replica)),
+      h("td", { class: "log" }, ...logLine(context, partition, replica, CELLS)),
     );
   });
   return h(

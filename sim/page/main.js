@@ -41,7 +41,7 @@ export class Page {
     this.isLive = typeof trace.hands_on?.at_us === "number";
     /** @type {Choices} */
     this.choices = { ...focusOf(trace), story: !this.isLive, metrics: false, allMetrics: false, ...previous?.choices, slides: Boolean(trace.tour), record: null };
-    this.questions = this.all.filter(({ told }) => told?.kind === "asks" && !this.isLive);
+    this.questions = this.all.filter(({ storyLine }) => storyLine?.kind === "asks" && !this.isLive);
     /** The questions that were answered or skipped. @type {Set<Row>} */
     this.answered = new Set();
     /** The selected moment: a row, and an event and a time at or after that row. */
@@ -136,12 +136,12 @@ export class Page {
     return this.question?.event ?? this.run.last;
   }
 
-  /** @returns {import("./run.js").Moment} */
-  get moment() {
+  /** @returns {import("./run.js").ViewContext} */
+  get context() {
     const { run, now, event, micros, choices } = this;
     // Highlight changes since the last row of an earlier event, because several rows can share one event.
     const since = event === now.event ? Math.min(event, this.nearest(event - 1).event) : event;
-    const meant = new Set((now.told?.text ?? now.arrow?.words ?? "").split(/[\s,:;()]+/));
+    const meant = new Set((now.storyLine?.text ?? now.arrow?.words ?? "").split(/[\s,:;()]+/));
     const [partition, group] = [run.trace.partitions.find(({ name }) => name === choices.partition), run.trace.groups.find(({ name }) => name === choices.group)];
     return { run, event, micros, since, meant, partition, group, record: choices.record };
   }
@@ -153,7 +153,7 @@ export class Page {
     this.slider.max = String(this.isLive ? Math.floor((run.ends - run.times[0]) / 1e5) : this.rows.length - 1);
     this.skip.hidden = !question;
     if (!this.rows.includes(this.now)) this.select(this.nearest(this.event));
-    this.timeline.fill(this.rows, this.moment.partition, this.now);
+    this.timeline.fill(this.rows, this.context.partition, this.now);
     const end = [...ending(run, this.questions.length > 0), ...(this.other ? comparison(run, this.other) : [])];
     patch(this.timeline.end, question || this.isLive ? [] : end);
   }
@@ -230,10 +230,10 @@ export class Page {
   seek() {
     const { rows, question } = this;
     // Use the fault's own story line if it has one, otherwise the step that injected the fault.
-    const row = (/** @type {number} */ event) => rows.find(({ event: own, told }) => own === event && told?.kind === "fault") ?? this.nearest(event - 1);
+    const row = (/** @type {number} */ event) => rows.find(({ event: own, storyLine }) => own === event && storyLine?.kind === "fault") ?? this.nearest(event - 1);
     const faults = new Set(this.run.trace.faults.filter(({ mends }) => !mends).map(({ event }) => row(event)));
     const place = rows.indexOf(this.now);
-    const next = rows.find((row, index) => index > place && (faults.has(row) || row.told?.kind === "violated" || row === question));
+    const next = rows.find((row, index) => index > place && (faults.has(row) || row.storyLine?.kind === "violated" || row === question));
     this.go(next ?? rows[rows.length - 1]);
   }
 
@@ -329,7 +329,7 @@ export class Page {
 
   /** Updates the controls and all panels to show the selected moment. */
   show() {
-    const { run, now, event, choices, moment } = this;
+    const { run, now, event, choices, context } = this;
     const toggle = (/** @type {string} */ label, /** @type {string} */ action, /** @type {boolean} */ isOn) => h("button", { type: "button", "data-do": action, "data-value": label, "aria-pressed": String(isOn) }, label);
     const views = VIEWS.filter(({ exists }) => exists(run.trace));
     const view = views.find(({ name }) => name === choices.view) ?? views[0];
@@ -347,16 +347,16 @@ export class Page {
 
     this.caption.setAttribute("aria-live", this.player.isPlaying ? "off" : "polite");
     patch(this.caption, captionOf(run, now, event));
-    patch(this.status, [...alerts(moment), ...countdowns(moment)]);
+    patch(this.status, [...alerts(context), ...countdowns(context)]);
     const causes = ledTo(run, now.place);
     patch(this.panels, [
-      h("div", {}, this.other && beside(moment, this.other)),
-      h("div", { class: "view" }, ...view.render(moment)),
-      h("div", {}, journey(moment, limit), showsStory && why(run, now.place, causes)),
-      h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(moment, choices.allMetrics) : [])),
+      h("div", {}, this.other && beside(context, this.other)),
+      h("div", { class: "view" }, ...view.render(context)),
+      h("div", {}, journey(context, limit), showsStory && why(run, now.place, causes)),
+      h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);
     this.diagram.element.hidden = view !== VIEWS[0];
-    if (view === VIEWS[0]) this.diagram.show(moment, event === now.event ? now.arrow : null);
+    if (view === VIEWS[0]) this.diagram.show(context, event === now.event ? now.arrow : null);
     this.state.dataset["event"] = String(event);
     for (const overview of this.overviews) {
       const at = (/** @type {number} */ own) => (overview.run === run ? own : overview.run.eventAt(run.times[own]));

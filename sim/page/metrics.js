@@ -17,7 +17,7 @@ const METRIC_NOTES = { OpenTransactions: " (only in Trial)", LastStableOffsetLag
 
 /**
  * Renders the metrics that have changed since just before the last fault, or all metrics.
- * @param {import("./run.js").Moment} moment
+ * @param {import("./run.js").ViewContext} context
  * @param {boolean} all
  */
 export function metrics({ run, event }, all) {
@@ -29,7 +29,7 @@ export function metrics({ run, event }, all) {
   const isOld = (/** @type {string} */ metric) => sample !== event && (sample === undefined || sampled.includes(metric));
   /** The processes and metrics of each table, by its heading. @type {Map<string, { processes: Set<number>, names: Set<string> }>} */
   const tables = new Map();
-  const valueOf = (/** @type {number} */ node, /** @type {string} */ metric, /** @type {number} */ at) => (run.life(node, at) === "down" ? null : (after(measured[run.name(node)][metric] ?? [], at) ?? null));
+  const valueOf = (/** @type {number} */ node, /** @type {string} */ metric, /** @type {number} */ at) => (run.status(node, at) === "down" ? null : (after(measured[run.name(node)][metric] ?? [], at) ?? null));
   const hasChanged = (/** @type {number} */ node, /** @type {string} */ metric) => ![null, valueOf(node, metric, then)].includes(valueOf(node, metric, event));
   nodes.forEach(({ name, kind, id }, node) => {
     for (const metric of Object.keys(measured[name] ?? {}).filter((metric) => all || hasChanged(node, metric))) {

@@ -9,7 +9,7 @@ import { copiesOf, stored } from "./records.js";
 import { isrLabel, lackNote, logLine, PARTS, SHAPES } from "./logs.js";
 import { wasElectedOutsideIsr } from "./alerts.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
 
@@ -22,23 +22,23 @@ const REPLICA_CELLS = 4;
 export const isGrouped = (run) => run.ofKind("broker").length > IN_FULL.brokers;
 
 /**
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {number} node
  * @param {import("./dom.js").Child[]} content
  */
 function nodeBox({ run, event }, node, ...content) {
   const { name, kind } = run.trace.nodes[node];
-  const life = run.life(node, event);
+  const status = run.status(node, event);
   const isActive = after(run.trace.controller, event)?.[0] === node;
   const cuts = new Set((after(run.trace.cuts, event) ?? []).filter((ends) => ends.includes(node)).flat()).size - 1;
   return h(
     "div",
-    { class: `node ${kind} is-${life}`, "data-box": node, "data-do": "node", "data-value": node },
+    { class: `node ${kind} is-${status}`, "data-box": node, "data-do": "node", "data-value": node },
     h(
       "div",
       { class: "node-head" },
       h("button", { type: "button" }, name),
-      life !== "up" && h("b", { class: `badge ${life}` }, `${SHAPES[life]} ${life.toUpperCase()}`),
+      status !== "up" && h("b", { class: `badge ${status}` }, `${SHAPES[status]} ${status.toUpperCase()}`),
       isActive && h("b", { class: "badge active" }, kind === "broker" ? "★ controller" : "★ active"),
       cuts > 0 && isGrouped(run) && h("b", { class: "badge down" }, `${cuts} ${cuts === 1 ? "link" : "links"} cut`),
     ),
@@ -47,91 +47,107 @@ function nodeBox({ run, event }, node, ...content) {
 }
 
 /**
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Replica} replica
  */
-function replicaBox(moment, partition, replica) {
-  const { run, event } = moment;
+function replicaBox(context, partition, replica) {
+  const { run, event } = context;
   const { part, epoch } = run.part(replica, event);
   const isElected = after(partition.agreed, event)?.leader === replica.node;
   if (isGrouped(run)) return h("div", { class: `copy ${part}` }, `${SHAPES[part]} ${PARTS[part]}`);
   return h(
     "div",
     { class: `copy ${part}` },
-    h("div", { class: "copy-head" }, h("b", {}, partition.name), h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && `, epoch ${epoch}`), isrLabel(moment, partition, replica)),
-    h("div", { class: "log" }, ...logLine(moment, partition, replica, REPLICA_CELLS)),
+    h("div", { class: "copy-head" }, h("b", {}, partition.name), h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && `, epoch ${epoch}`), isrLabel(context, partition, replica)),
+    h("div", { class: "log" }, ...logLine(context, partition, replica, REPLICA_CELLS)),
     part === "leader" && !isElected && h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
     isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "was elected from outside the ISR"),
-    lackNote(moment, partition, replica),
+    lackNote(context, partition, replica),
   );
 }
 
 /**
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {number} node
  * @param {{ partition: Partition, replica: Replica }[]} hosted
  */
-function brokerBox(moment, node, hosted) {
-  const { run, event } = moment;
+function brokerBox(context, node, hosted) {
+  const { run, event } = context;
   const showsAll = run.trace.partitions.length <= IN_FULL.partitions && !isGrouped(run);
-  const shown = hosted.filter(({ partition }) => showsAll || partition === moment.partition);
+  const shown = hosted.filter(({ partition }) => showsAll || partition === context.partition);
   const count = (/** @type {string} */ part) => hosted.filter(({ replica }) => run.part(replica, event).part === part).length;
   const outside = hosted.filter(({ partition }) => !after(partition.agreed, event)?.isr.includes(node)).length;
   const roles = isGrouped(run) ? `${SHAPES.leader}${count("leader")} ${SHAPES.follower}${count("follower")}` : `leads ${count("leader")}, follows ${count("follower")}`;
-  const counts = h("small", {}, run.life(node, event) === "up" ? roles : `${hosted.length} replicas`, outside > 0 && h("span", { class: "lacks" }, `${outside} not in the ISR`));
-  return nodeBox(moment, node, ...shown.map(({ partition, replica }) => replicaBox(moment, partition, replica)), showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts);
+  const counts = h("small", {}, run.status(node, event) === "up" ? roles : `${hosted.length} replicas`, outside > 0 && h("span", { class: "lacks" }, `${outside} not in the ISR`));
+  return nodeBox(context, node, ...shown.map(({ partition, replica }) => replicaBox(context, partition, replica)), showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts);
+}
+
+/** @type {WeakMap<object, [number, string][]>} */
+const CLIENT_BATCHES = new WeakMap();
+
+/**
+ * Returns the event and the name of each batch that a producer is acknowledged, or a consumer reads, oldest first.
+ * @param {import("./run.js").Trace} trace
+ * @param {number} node
+ */
+function clientBatches({ nodes, partitions }, node) {
+  const known = CLIENT_BATCHES.get(nodes[node]);
+  if (known) return known;
+  /** @type {Map<unknown, [number, string]>} */
+  const batches = new Map();
+  for (const partition of partitions) {
+    for (const { batch, name, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
+      const at = nodes[node].kind === "producer" ? batch?.sender === node && batch.acked : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
+      if (typeof at === "number" && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name]);
+    }
+  }
+  const sorted = [...batches.values()].sort(([one], [other]) => one - other);
+  CLIENT_BATCHES.set(nodes[node], sorted);
+  return sorted;
 }
 
 /**
  * Describes what a client has been acknowledged, or has read.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {number} node
  */
 export function clientSummary({ run, event }, node) {
   const isProducer = run.trace.nodes[node].kind === "producer";
-  /** The event and the name of each batch. @type {Map<unknown, [number, string]>} */
-  const batches = new Map();
-  for (const partition of run.trace.partitions) {
-    for (const { batch, name, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
-      const at = isProducer ? batch?.sender === node && batch.acked : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
-      if (typeof at === "number" && at <= event && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name]);
-    }
-  }
-  const names = [...batches.values()].sort(([one], [other]) => one - other).map(([, name]) => name);
+  const names = clientBatches(run.trace, node).filter(([at]) => at <= event).map(([, name]) => name);
   const list = names.length > 4 || names.some((name) => name.startsWith("#")) ? `${names.length} ${names.length === 1 ? "batch" : "batches"}` : names.join(", ");
   return `${isProducer ? "acknowledged" : "has read"}: ${list || "nothing"}`;
 }
 
-/** @param {Moment} moment */
-function clientBoxes(moment) {
-  const { run, event } = moment;
-  const clients = ["producer", "consumer"].flatMap((kind) => run.ofKind(kind)).filter((node) => run.trace.nodes[node].life.some(([at, life]) => at <= event && life !== "down"));
+/** @param {ViewContext} context */
+function clientBoxes(context) {
+  const { run, event } = context;
+  const clients = ["producer", "consumer"].flatMap((kind) => run.ofKind(kind)).filter((node) => run.trace.nodes[node].life.some(([at, status]) => at <= event && status !== "down"));
   // In a large cluster, show the clients that have stopped, and then the first of each kind.
-  const rank = (/** @type {number} */ node) => (run.life(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1);
+  const rank = (/** @type {number} */ node) => (run.status(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1);
   const rest = [...clients].sort((one, other) => rank(one) - rank(other)).slice(IN_FULL.clients);
   const boxes = clients.filter((node) => !rest.includes(node)).map((node) => {
     const owns = after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event);
-    const result = run.trace.story.filter((told) => told.node === node && told.event <= event && ["Acked", "Retries", "Failed"].includes(told.fact?.kind ?? "")).pop();
+    const result = run.trace.story.filter((storyLine) => storyLine.node === node && storyLine.event <= event && ["Acked", "Retries", "Failed"].includes(storyLine.fact?.kind ?? "")).pop();
     const error = result?.fact?.values?.error;
-    return nodeBox(moment, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), owns && h("small", {}, `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`), run.trace.partitions[0]?.batches && h("small", {}, clientSummary(moment, node)));
+    return nodeBox(context, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), owns && h("small", {}, `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`), run.trace.partitions[0]?.batches && h("small", {}, clientSummary(context, node)));
   });
   return [...boxes, rest.length > 0 && h("div", { class: "node" }, `${rest.length} more clients`)];
 }
 
-/** Renders the rows of the diagram. @param {Moment} moment */
-export function nodeRows(moment) {
-  const { run, event } = moment;
+/** Renders the rows of the diagram. @param {ViewContext} context */
+export function nodeRows(context) {
+  const { run, event } = context;
   const { nodes, partitions, quorum } = run.trace;
   const exists = (/** @type {Partition} */ partition, /** @type {Replica} */ replica) => after(partition.agreed, event)?.assigned.includes(replica.node) || stored(partition, replica, event).length > 0;
   const hosted = grouped(partitions.flatMap((partition) => partition.replicas.filter((replica) => exists(partition, replica)).map((replica) => ({ partition, replica }))), ({ replica }) => replica.node);
   const racks = [...grouped(run.ofKind("broker"), (node) => nodes[node].rack)].map(([rack, brokers]) =>
-    h("div", { class: rack ? "rack named" : "rack", style: `--brokers:${brokers.length}` }, rack && h("small", {}, `rack ${rack}`), ...brokers.map((node) => brokerBox(moment, node, hosted.get(node) ?? []))),
+    h("div", { class: rack ? "rack named" : "rack", style: `--brokers:${brokers.length}` }, rack && h("small", {}, `rack ${rack}`), ...brokers.map((node) => brokerBox(context, node, hosted.get(node) ?? []))),
   );
   const controllers = run.ofKind(quorum.length > 0 || run.ofKind("controller").length > 0 ? "controller" : "zookeeper");
   return [
-    h("div", { class: "tier controllers" }, ...controllers.map((node) => nodeBox(moment, node))),
+    h("div", { class: "tier controllers" }, ...controllers.map((node) => nodeBox(context, node))),
     h("div", { class: isGrouped(run) ? "tier brokers grouped" : "tier brokers" }, ...racks),
-    h("div", { class: "tier clients" }, ...clientBoxes(moment)),
+    h("div", { class: "tier clients" }, ...clientBoxes(context)),
   ];
 }

@@ -60,7 +60,7 @@ export class Overview {
       h("span", { class: `what ${kind}`, "data-event": event, style: `left:${this.place(event)}%`, title: `${inSeconds(run.millis(event))}: ${words}` }, sign);
     const violated = trace.story.filter(({ kind }) => kind === "violated");
     this.marks = [
-      ...trace.faults.map((fault) => mark(fault.event, fault.mends ? "mended" : "fault", fault.mends ? "△" : "▼", run.says(fault))),
+      ...trace.faults.map((fault) => mark(fault.event, fault.mends ? "healed" : "fault", fault.mends ? "△" : "▼", run.says(fault))),
       ...violated.map(({ event, text }) => mark(event, "violated", "✕", `violated: ${text.split("\n")[0]}`)),
     ];
     const bars = shown.map(({ partition, own }) => h("div", { class: "bar" }, ...own.map((stretch, index) => this.stretch(partition, stretch, own[index + 1]?.from ?? run.last))));

@@ -14,9 +14,9 @@ const FRAME = 50;
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 16];
 
 /** Returns how long a row stays selected, in milliseconds. @param {Row} row */
-function readingTime({ told }) {
-  if (!told) return TRAVEL;
-  return ["says", "answers", "violated"].includes(told.kind) ? 1000 + 45 * told.text.length : 400 + 12 * told.text.length;
+function readingTime({ storyLine }) {
+  if (!storyLine) return TRAVEL;
+  return ["says", "answers", "violated"].includes(storyLine.kind) ? 1000 + 45 * storyLine.text.length : 400 + 12 * storyLine.text.length;
 }
 
 export class Player {
@@ -107,6 +107,6 @@ export class Player {
         return;
       }
     }
-    if (!page.diagram.element.hidden) page.diagram.links.sendRecent(page.moment, event, this.speed);
+    if (!page.diagram.element.hidden) page.diagram.links.sendRecent(page.context, event, this.speed);
   }
 }

@@ -4,30 +4,30 @@ import { after } from "./run.js";
 import { h } from "./dom.js";
 import { stoppedLook, timeTrack, trackAxis, trackRow } from "./tracks.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Trace["quorum"][0]} QuorumMember */
 
 /** The maximum number of observers that are shown. Those that are furthest behind are chosen. */
 const OBSERVERS = 8;
 
-/** @param {Moment} moment @param {QuorumMember} member */
-function voterRow(moment, { node, state }) {
-  const { run, event } = moment;
-  const track = timeTrack(moment, [state, run.trace.nodes[node].life], (at) => {
-    const [life, own] = [run.life(node, at), after(state, at)];
-    if (life !== "up") return stoppedLook(life);
+/** @param {ViewContext} context @param {QuorumMember} member */
+function voterRow(context, { node, state }) {
+  const { run, event } = context;
+  const track = timeTrack(context, [state, run.trace.nodes[node].life], (at) => {
+    const [status, own] = [run.status(node, at), after(state, at)];
+    if (status !== "up") return stoppedLook(status);
     if (!own) return null;
     return own.role === "Leader" ? { kind: "leads", prefix: "Leader, epoch ", label: `${own.epoch} ★` } : { kind: own.role === "Follower" ? "calm" : "waiting", prefix: `${own.role}, epoch `, label: String(own.epoch) };
   });
-  const [life, now] = [run.life(node, event), after(state, event)];
-  if (life === "down" || !now) return trackRow(run.name(node), track, "down");
+  const [status, now] = [run.status(node, event), after(state, event)];
+  if (status === "down" || !now) return trackRow(run.name(node), track, "down");
   const facts = [!now.is_voter && "not a voter", now.role === "Follower" && `follows ${now.leader}`, now.voted !== null && `voted for ${now.voted}`, now.granted.length > 0 && `${now.role === "Prospective" ? "pre-votes" : "votes"} from ${now.granted.join(", ")}`];
-  return trackRow(run.name(node), track, life === "paused" && "paused ", h("b", {}, now.role), `, epoch ${now.epoch}`, h("small", {}, facts.filter(Boolean).join("; ")));
+  return trackRow(run.name(node), track, status === "paused" && "paused ", h("b", {}, now.role), `, epoch ${now.epoch}`, h("small", {}, facts.filter(Boolean).join("; ")));
 }
 
-/** @param {Moment} moment */
-export function quorumView(moment) {
-  const { run, event } = moment;
+/** @param {ViewContext} context */
+export function quorumView(context) {
+  const { run, event } = context;
   const offsetsOf = (/** @type {QuorumMember} */ { offsets }) => after(offsets, event) ?? [0, null, 0];
   const voters = run.trace.quorum.filter(({ state }) => state.some(([, own]) => own.is_voter));
   const observers = run.trace.quorum.filter((member) => !voters.includes(member));
@@ -36,12 +36,12 @@ export function quorumView(moment) {
   const committed = Math.max(0, ...voters.map((member) => offsetsOf(member)[1] ?? 0));
   const progress = [...voters, ...observers.filter((member) => slowest.has(member))].map((member) => {
     const [end, , applied] = offsetsOf(member);
-    if (run.life(member.node, event) === "down") return trackRow(run.name(member.node), h("div", { class: "time-track" }), h("span", { class: "bad" }, "✕ down"));
+    if (run.status(member.node, event) === "down") return trackRow(run.name(member.node), h("div", { class: "time-track" }), h("span", { class: "bad" }, "✕ down"));
     const bar = h("div", { class: "time-track" }, h("span", { class: "span waiting", style: `width:${(end / longest) * 100}%` }), h("span", { class: "span by-0", style: `width:${(applied / longest) * 100}%` }));
     return trackRow(run.name(member.node), bar, `${applied} of ${end} applied`, applied < committed && h("b", { class: "warn" }, `, ${committed - applied} behind`));
   });
   return [
-    h("section", {}, h("h2", {}, "Voters"), trackAxis(moment), ...voters.map((voter) => voterRow(moment, voter))),
+    h("section", {}, h("h2", {}, "Voters"), trackAxis(context), ...voters.map((voter) => voterRow(context, voter))),
     h("section", {}, h("h2", {}, "Metadata log", h("small", {}, ` highest high watermark of any voter: ${committed}`)), ...progress, observers.length > slowest.size && h("small", {}, `and ${observers.length - slowest.size} more observers, none further behind`)),
     h("p", { class: "key" }, "Solid: the committed records that the node has applied. Striped: the rest of its log."),
   ];

@@ -80,6 +80,9 @@ export function outcomes(replica, copies, event) {
   return found;
 }
 
+/** The last result of `lacking` for each replica. Several views need it in each frame. @type {WeakMap<Replica, { event: number, copies: Copy[] }>} */
+const LACKING = new WeakMap();
+
 /**
  * Returns the acknowledged batches that a replica lacks. Batches that any replica has deleted or compacted do not
  * count, nor do those of a deleted topic, or those that the replica has as a duplicate.
@@ -88,6 +91,8 @@ export function outcomes(replica, copies, event) {
  * @param {number} event
  */
 export function lacking(partition, replica, event) {
+  const known = LACKING.get(replica);
+  if (known?.event === event) return known.copies;
   const created = partition.agreed.filter(([at, state]) => at <= event && state === null).pop()?.[0] ?? -1;
   /** @type {Map<number | null, Copy>} */
   const acked = new Map();
@@ -103,7 +108,9 @@ export function lacking(partition, replica, event) {
       else if ((copy.batch?.acked ?? Infinity) <= event) acked.set(copy.id, copy);
     }
   }
-  return [...acked.values()].filter((copy) => !excused.has(original(copy)));
+  const copies = [...acked.values()].filter((copy) => !excused.has(original(copy)));
+  LACKING.set(replica, { event, copies });
+  return copies;
 }
 
 /**

@@ -3,7 +3,7 @@
 import { HELD, IDLE, LOST } from "./run.js";
 
 /** @typedef {import("./run.js").Run} Run */
-/** @typedef {import("./run.js").Told} Told */
+/** @typedef {import("./run.js").StoryLine} StoryLine */
 
 /** The maximum number of processes that get a lane. */
 const LANES = 12;
@@ -14,7 +14,7 @@ const LANES = 12;
  */
 /**
  * A timeline row. `key` is its URL fragment: the event number, and the row's index among the rows of that event.
- * @typedef {{ event: number, key: string, told: Told | null, place: number, arrow: Arrow | null, matters: boolean }} Row
+ * @typedef {{ event: number, key: string, storyLine: StoryLine | null, place: number, arrow: Arrow | null, matters: boolean }} Row
  */
 
 /**
@@ -35,7 +35,7 @@ export function rowsOf(run) {
   const arrows = [];
   for (const { sent, ended, from, to, words, marks } of run.messages) {
     const add = (/** @type {number} */ event, /** @type {Arrow["how"]} */ how, /** @type {boolean} */ matters) =>
-      arrows.push({ event, key: "", told: null, place: -1, arrow: { from, to, words, how, sent }, matters });
+      arrows.push({ event, key: "", storyLine: null, place: -1, arrow: { from, to, words, how, sent }, matters });
     const isIdle = (marks & IDLE) > 0;
     if (marks & HELD) add(sent, "held", !isIdle);
     if (ended === null) {
@@ -50,14 +50,14 @@ export function rowsOf(run) {
   /** @type {Row[]} */
   const rows = [];
   let next = 0;
-  story.forEach((told, place) => {
+  story.forEach((storyLine, place) => {
     // A step's heading comes before the messages of the same event.
-    const isHeading = told.node === undefined;
-    while (next < arrows.length && (arrows[next].event < told.event || (arrows[next].event === told.event && !isHeading))) rows.push(arrows[next++]);
-    rows.push({ event: told.event, key: "", told, place, arrow: null, matters: true });
+    const isHeading = storyLine.node === undefined;
+    while (next < arrows.length && (arrows[next].event < storyLine.event || (arrows[next].event === storyLine.event && !isHeading))) rows.push(arrows[next++]);
+    rows.push({ event: storyLine.event, key: "", storyLine, place, arrow: null, matters: true });
   });
   while (next < arrows.length) rows.push(arrows[next++]);
-  rows.push({ event: run.last, key: "", told: { event: run.last, time: run.ends / 1000, kind: "step", text: "end of the run" }, place: -1, arrow: null, matters: true });
+  rows.push({ event: run.last, key: "", storyLine: { event: run.last, time: run.ends / 1000, kind: "step", text: "end of the run" }, place: -1, arrow: null, matters: true });
   let before = -1;
   let number = 0;
   for (const row of rows) {
@@ -79,9 +79,9 @@ export function rowsOf(run) {
 export function lanesOf(run, rows) {
   const busy = new Map();
   const count = (/** @type {number | undefined} */ node) => node !== undefined && busy.set(node, (busy.get(node) ?? 0) + 1);
-  for (const { told, arrow, matters } of rows) {
+  for (const { storyLine, arrow, matters } of rows) {
     if (!matters) continue;
-    count(told?.node);
+    count(storyLine?.node);
     count(arrow?.from);
     count(arrow?.to);
   }

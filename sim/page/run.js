@@ -12,7 +12,7 @@
 /** @typedef {{ sender: number, sent_us?: number, acks?: string, acked?: number, duplicates?: number, producer_id?: number, marker?: string, key?: string, reads: [event: number, node: number, from: number, to: number][] }} Batch */
 /** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[], batches?: Batch[] }} Partition */
 /** @typedef {{ name: string, kind: string, id: number | null, rack?: string | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
-/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { error?: string | null } } }} Told */
+/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { error?: string | null } } }} StoryLine */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
@@ -24,7 +24,7 @@
 /** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */
 /**
  * What a view shows.
- * @typedef {object} Moment
+ * @typedef {object} ViewContext
  * @property {Run} run
  * @property {number} event the state after this event is shown
  * @property {number} micros the selected time, at or after the event
@@ -52,7 +52,7 @@
  * @property {Fault[]} faults
  * @property {string[]} words
  * @property {Message[]} messages
- * @property {Told[]} story
+ * @property {StoryLine[]} story
  * @property {{ of: string, story: number[] }[]} why
  * @property {number} [ends_us]
  * @property {{ event: number, property: string, partition: string | null }[]} violations
@@ -165,7 +165,7 @@ export class Run {
    * @param {number} node
    * @param {number} event
    */
-  life(node, event) {
+  status(node, event) {
     return after(this.trace.nodes[node].life, event) ?? "down";
   }
 
@@ -177,9 +177,9 @@ export class Run {
    */
   part(replica, event) {
     const [part, epoch] = after(replica.part, event) ?? ["neither", -1];
-    const life = this.life(replica.node, event);
-    if (life === "up") return { part, epoch };
-    if (life === "paused") return { part: "paused", epoch };
+    const status = this.status(replica.node, event);
+    if (status === "up") return { part, epoch };
+    if (status === "paused") return { part: "paused", epoch };
     return { part: part === "unknown" ? "unknown" : "down", epoch };
   }
 

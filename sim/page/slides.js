@@ -11,7 +11,7 @@ export class Slides {
   /** @param {import("./main.js").Page} page */
   constructor(page) {
     this.page = page;
-    this.rows = page.all.filter(({ told }) => ["says", "asks", "answers"].includes(told?.kind ?? ""));
+    this.rows = page.all.filter(({ storyLine }) => ["says", "asks", "answers"].includes(storyLine?.kind ?? ""));
     this.back = h("button", { type: "button", onclick: () => this.turn(-1) }, "Back");
     this.next = h("button", { type: "button", class: "play", onclick: () => this.turn(1) }, "Next");
     this.counter = h("span", { class: "counter" });

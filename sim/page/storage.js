@@ -5,7 +5,7 @@ import { grouped, h } from "./dom.js";
 import { copiesOf, isRemoved, outcomes, readersOf, REMOVALS, stored } from "./records.js";
 import { batchCell, isrLabel, labelledFlag, lackNote, PARTS, SHAPES, withFlags } from "./logs.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./records.js").Copy} Copy */
 
 /** Of a longer list of segments or batches, only this many at each end are shown. */
@@ -15,12 +15,12 @@ const AT_EACH_END = 3;
 const isAtAnEnd = (index, length) => length <= 2 * AT_EACH_END + 1 || index < AT_EACH_END || index >= length - AT_EACH_END;
 
 /**
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {import("./run.js").Partition} partition
  * @param {import("./run.js").Replica} replica
  */
-function segmentsOf(moment, partition, replica) {
-  const { run, event } = moment;
+function segmentsOf(context, partition, replica) {
+  const { run, event } = context;
   const { part } = run.part(replica, event);
   if (part === "unknown") return [h("p", {}, "What the disk has kept is unknown until the broker restarts.")];
   const copies = stored(partition, replica, event);
@@ -32,7 +32,7 @@ function segmentsOf(moment, partition, replica) {
   const rewritten = new Set(removed.filter(({ removal }) => removal === "compaction").map(({ id }) => id));
   const cell = (/** @type {Copy} */ copy) => {
     const place = copy.last < start ? "deleted, still stored" : copy.last >= unflushed ? "page cache only" : "on disk";
-    return batchCell(moment, partition, copy, [states.get(copy), copy.last >= unflushed && "unflushed"], rewritten.has(copy.id) ? `rewritten, ${place}` : place);
+    return batchCell(context, partition, copy, [states.get(copy), copy.last >= unflushed && "unflushed"], rewritten.has(copy.id) ? `rewritten, ${place}` : place);
   };
   const segments = bases.map((base, index) => {
     if (!isAtAnEnd(index, bases.length)) return index === AT_EACH_END && h("span", { class: "from" }, `${bases.length - 2 * AT_EACH_END} more segments`);
@@ -45,20 +45,20 @@ function segmentsOf(moment, partition, replica) {
   const present = new Set(copies.map(({ id }) => id));
   const gone = new Map(removed.filter(({ id }) => !present.has(id)).map((copy) => [copy.id, copy]));
   const causes = [...grouped([...gone.values()], ({ removal }) => REMOVALS[removal ?? ""] ?? "removed")].map(([cause, own]) =>
-    h("p", { class: "removed" }, `${cause}: `, ...withFlags(own, [], (copy, index) => isAtAnEnd(index, own.length) && batchCell(moment, partition, copy, ["gone"]))),
+    h("p", { class: "removed" }, `${cause}: `, ...withFlags(own, [], (copy, index) => isAtAnEnd(index, own.length) && batchCell(context, partition, copy, ["gone"]))),
   );
-  return [h("div", { class: "segments" }, ...segments), ...causes, lackNote(moment, partition, replica)];
+  return [h("div", { class: "segments" }, ...segments), ...causes, lackNote(context, partition, replica)];
 }
 
-/** @param {Moment} moment */
-export function storageView(moment) {
-  const { run, event, partition } = moment;
+/** @param {ViewContext} context */
+export function storageView(context) {
+  const { run, event, partition } = context;
   const agreed = partition && after(partition.agreed, event);
   if (!agreed) return [h("p", {}, "The partition does not exist at this time.")];
   const logs = partition.replicas.filter(({ node }) => agreed.assigned.includes(node)).map((replica) => {
     const { part } = run.part(replica, event);
-    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(moment, partition, replica));
-    return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(moment, partition, replica));
+    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(context, partition, replica));
+    return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(context, partition, replica));
   });
   const readers = readersOf(run, partition, event).map(({ node, position }) => h("p", {}, h("b", {}, run.name(node)), ` is at offset ${position}.`));
   return [...logs, h("section", {}, ...readers), h("p", { class: "key" }, "A batch that is only in the page cache survives a kill of the broker, but may be lost in a power failure.")];

@@ -13,7 +13,7 @@ import { loadView } from "./load.js";
 /**
  * @typedef {object} View
  * @property {string} name
- * @property {(moment: import("./run.js").Moment) => import("./dom.js").Child[]} render
+ * @property {(context: import("./run.js").ViewContext) => import("./dom.js").Child[]} render
  * @property {(trace: Trace) => boolean} exists whether the run has anything to show in the view
  * @property {string[]} properties the properties whose violation the view explains
  */

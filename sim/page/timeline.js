@@ -101,29 +101,29 @@ export class Timeline {
    * @param {Row | undefined} before
    */
   row(row, before) {
-    const { told, arrow, event } = row;
-    const millis = told && told.node !== undefined ? Math.floor(told.time) : this.run.millis(event);
+    const { storyLine, arrow, event } = row;
+    const millis = storyLine && storyLine.node !== undefined ? Math.floor(storyLine.time) : this.run.millis(event);
     const later = before && millis - this.run.millis(before.event) >= LATER;
-    const time = told && told.node === undefined && told.kind !== "violated" ? "" : `${later ? "…" : ""}${millis}`;
-    const kind = told ? told.kind : `message ${arrow?.how ?? ""}`;
+    const time = storyLine && storyLine.node === undefined && storyLine.kind !== "violated" ? "" : `${later ? "…" : ""}${millis}`;
+    const kind = storyLine ? storyLine.kind : `message ${arrow?.how ?? ""}`;
     return h(
       "li",
       { class: kind, "data-key": row.key, onclick: (/** @type {MouseEvent} */ click) => click.target instanceof HTMLElement && !click.target.closest("form") && this.go(row) },
       h("span", { class: "time", title: inSeconds(millis) }, time),
       this.drawLanes(row),
-      told ? this.words(row) : h("span", { class: "text", title: arrow?.words }, arrow?.words, h("em", {}, FATES[arrow?.how ?? "arrives"])),
+      storyLine ? this.words(row) : h("span", { class: "text", title: arrow?.words }, arrow?.words, h("em", {}, FATES[arrow?.how ?? "arrives"])),
     );
   }
 
   /** @param {Row} row */
-  drawLanes({ told, arrow, event }) {
+  drawLanes({ storyLine, arrow, event }) {
     const lanes = h("span", { class: "lanes", style: `width:${this.lanes.length * LANE}px`, "aria-hidden": "true" });
     this.lanes.forEach((node, index) => {
-      const life = this.run.life(node, event);
+      const status = this.run.status(node, event);
       const replica = this.partition?.replicas.find((one) => one.node === node);
-      const part = replica ? this.run.part(replica, event).part : life;
-      const isHere = told?.node === node;
-      const shape = told?.kind === "fault" && isHere ? SHAPES.down : "●";
+      const part = replica ? this.run.part(replica, event).part : status;
+      const isHere = storyLine?.node === node;
+      const shape = storyLine?.kind === "fault" && isHere ? SHAPES.down : "●";
       lanes.append(h("i", { class: `lane ${part}`, style: `left:${index * LANE + LANE / 2}px` }), isHere && h("b", { style: `left:${index * LANE + LANE / 2}px` }, shape) || "");
     });
     if (arrow) {
@@ -138,12 +138,12 @@ export class Timeline {
 
   /** @param {Row} row */
   words(row) {
-    const { told } = row;
-    if (!told) return null;
-    const rule = told.rule && h("small", { class: "rule", title: "the rule that determines this behaviour in this release" }, `${told.rule.name}: ${told.rule.value}`);
-    const [first, ...rest] = told.text.split("\n");
-    const text = h("span", { class: "text" }, told.who && h("b", {}, told.who, " "), told.kind === "violated" && h("b", {}, "VIOLATED "), first, ...rest.map((line) => h("span", { class: "report" }, line)), rule);
-    if (told.kind !== "asks") return text;
+    const { storyLine } = row;
+    if (!storyLine) return null;
+    const rule = storyLine.rule && h("small", { class: "rule", title: "the rule that determines this behaviour in this release" }, `${storyLine.rule.name}: ${storyLine.rule.value}`);
+    const [first, ...rest] = storyLine.text.split("\n");
+    const text = h("span", { class: "text" }, storyLine.who && h("b", {}, storyLine.who, " "), storyLine.kind === "violated" && h("b", {}, "VIOLATED "), first, ...rest.map((line) => h("span", { class: "report" }, line)), rule);
+    if (storyLine.kind !== "asks") return text;
     const guess = this.guesses.get(row.key);
     if (guess !== undefined) {
       text.append(guess && h("span", { class: "report" }, `Your guess: ${guess}`) || "");
@@ -176,13 +176,13 @@ function short({ name, kind, id }) {
  * @param {Row} row
  * @param {number} event
  */
-export function captionOf(run, { told, arrow, event: own }, event) {
-  const time = own !== event && h("span", { class: "time" }, `at ${inSeconds(told ? Math.floor(told.time) : run.millis(own))}: `);
+export function captionOf(run, { storyLine, arrow, event: own }, event) {
+  const time = own !== event && h("span", { class: "time" }, `at ${inSeconds(storyLine ? Math.floor(storyLine.time) : run.millis(own))}: `);
   if (arrow) return [h("span", { class: "event" }, time, h("b", {}, `${run.name(arrow.from)} → ${run.name(arrow.to)} `), shortened(arrow.words), FATES[arrow.how])];
-  if (!told) return [];
-  if (["says", "asks", "answers"].includes(told.kind)) return [told.kind === "asks" && h("b", {}, "Question: "), told.text];
-  const subject = told.who ?? (told.kind === "violated" ? "VIOLATED" : "Step:");
-  return [h("span", { class: "event" }, time, h("b", {}, `${subject} `), shortened(told.text.split("\n").slice(0, 2).join(": ")))];
+  if (!storyLine) return [];
+  if (["says", "asks", "answers"].includes(storyLine.kind)) return [storyLine.kind === "asks" && h("b", {}, "Question: "), storyLine.text];
+  const subject = storyLine.who ?? (storyLine.kind === "violated" ? "VIOLATED" : "Step:");
+  return [h("span", { class: "event" }, time, h("b", {}, `${subject} `), shortened(storyLine.text.split("\n").slice(0, 2).join(": ")))];
 }
 
 /** Limits a caption to about two lines, so that the view below it does not move. @param {string} text */

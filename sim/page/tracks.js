@@ -2,7 +2,7 @@
 
 import { h, inSeconds } from "./dom.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** How a state is drawn. A span that is too narrow for `prefix` shows only `label`. @typedef {{ kind: string, prefix: string, label: string }} Look */
 
 /** A span narrower than this percentage of its track is drawn only if it shows a problem, or is the last one. */
@@ -13,7 +13,7 @@ const isSameLook = (one, other) => one?.prefix === other?.prefix && one?.label =
 
 /**
  * Renders one track.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {import("./run.js").Changes<unknown>[]} sources the histories on which the state depends
  * @param {(event: number) => Look | null} lookAt
  * @param {number[]} crosses the events to mark with a cross
@@ -48,11 +48,11 @@ export function trackRow(name, track, ...now) {
   return h("div", { class: "track-row", "data-track": name }, h("b", {}, name), track, h("div", {}, ...now));
 }
 
-/** Renders the time axis of the tracks. @param {Moment} moment */
+/** Renders the time axis of the tracks. @param {ViewContext} context */
 export function trackAxis({ run, micros: now }) {
   const times = [run.times[0], run.ends].map((micros) => h("span", {}, inSeconds(Math.floor(micros / 1000))));
   return h("div", { class: "track-row axis" }, h("span"), h("div", {}, times[0], "time →", times[1]), h("span", {}, `state at ${inSeconds(Math.floor(now / 1000))}`));
 }
 
-/** The look of a process that is not running. @param {"down" | "paused"} life @returns {Look} */
-export const stoppedLook = (life) => ({ kind: "bad", prefix: `${life} `, label: life === "down" ? "✕" : "‖" });
+/** The look of a process that is not running. @param {"down" | "paused"} status @returns {Look} */
+export const stoppedLook = (status) => ({ kind: "bad", prefix: `${status} `, label: status === "down" ? "✕" : "‖" });

@@ -8,7 +8,7 @@ import { batchCell, labelledFlag, withFlags } from "./logs.js";
 import { clientSummary } from "./nodes.js";
 import { timeTrack, trackAxis, trackRow } from "./tracks.js";
 
-/** @typedef {import("./run.js").Moment} Moment */
+/** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
 
 /** The maximum numbers of partitions, of transactional ids and of readers that are shown. */
@@ -17,21 +17,21 @@ const TRANSACTION_LIMITS = { partitions: 3, ids: 8, readers: 6 };
 /** The class and the symbol of each state of a transaction. @type {Record<string, [string, string]>} */
 const TRANSACTION_LOOKS = { Empty: ["calm", ""], Ongoing: ["by-1", "…"], CompleteCommit: ["by-2", "✓"], CompleteAbort: ["by-4", "✕"] };
 
-/** @param {Moment} moment @param {import("./run.js").Transaction} transaction */
-function coordinatorRow(moment, { id, state }) {
-  const track = timeTrack(moment, [state], (at) => {
+/** @param {ViewContext} context @param {import("./run.js").Transaction} transaction */
+function coordinatorRow(context, { id, state }) {
+  const track = timeTrack(context, [state], (at) => {
     const name = after(state, at)?.state;
     const [kind, label] = name ? (TRANSACTION_LOOKS[name] ?? ["waiting", "↻"]) : ["bad", "?"];
     return { kind, prefix: `${name ?? "no coordinator has it"} `, label };
   });
-  const now = after(state, moment.event);
+  const now = after(state, context.event);
   if (!now) return trackRow(id, track, "no coordinator has this id");
-  return trackRow(id, track, h("b", {}, now.state), ` on ${moment.run.name(now.coordinator)}`, h("small", {}, `producer id ${now.producer_id}, epoch ${now.epoch}`, now.partitions.length > 0 && `; ${few(now.partitions)}`));
+  return trackRow(id, track, h("b", {}, now.state), ` on ${context.run.name(now.coordinator)}`, h("small", {}, `producer id ${now.producer_id}, epoch ${now.epoch}`, now.partitions.length > 0 && `; ${few(now.partitions)}`));
 }
 
 /**
  * Describes each transaction that is open in a log, and compares it with the coordinator's state.
- * @param {Moment} moment
+ * @param {ViewContext} context
  * @param {Partition} partition
  * @param {import("./run.js").Replica} replica
  */
@@ -47,9 +47,9 @@ function openTransactions({ run, event, micros }, partition, replica) {
   });
 }
 
-/** @param {Moment} moment @param {Partition} partition */
-function transactionalLog(moment, partition) {
-  const { run, event } = moment;
+/** @param {ViewContext} context @param {Partition} partition */
+function transactionalLog(context, partition) {
+  const { run, event } = context;
   const replica = latestLeader(partition, event);
   if (!replica || !after(partition.agreed, event)) return null;
   const copies = stored(partition, replica, event);
@@ -60,22 +60,22 @@ function transactionalLog(moment, partition) {
   const flags = [...readers.map(({ node, position }) => labelledFlag("reader", position, `▲ ${run.name(node)} at`)), labelledFlag("stable-offset", stable, "last stable offset"), labelledFlag("high-watermark", mark, "high watermark")];
   const flagged = flags.map(({ offset }) => copies.findIndex(({ last }) => last >= offset)).filter((index) => index >= 0);
   const isShown = (/** @type {number} */ index) => index >= copies.length - 10 || flagged.some((near) => Math.abs(near - index) <= 1);
-  const line = withFlags(copies, flags, (copy, index) => isShown(index) && batchCell(moment, partition, copy, [states.get(copy)], states.get(copy) ?? (copy.batch?.producer_id === undefined ? "no transaction" : "no marker")));
+  const line = withFlags(copies, flags, (copy, index) => isShown(index) && batchCell(context, partition, copy, [states.get(copy)], states.get(copy) ?? (copy.batch?.producer_id === undefined ? "no transaction" : "no marker")));
   const reader = (/** @type {typeof readers[0]} */ { node, position, readsCommitted }) =>
-    h("p", {}, h("b", {}, run.name(node)), ` (${readsCommitted ? "read_committed" : "read_uncommitted"}) is at offset ${position}`, readsCommitted && position >= stable && position < mark ? h("b", { class: "warn" }, `, and cannot read past the last stable offset, although the high watermark is ${mark}.`) : ".", ` It ${clientSummary(moment, node)}.`);
+    h("p", {}, h("b", {}, run.name(node)), ` (${readsCommitted ? "read_committed" : "read_uncommitted"}) is at offset ${position}`, readsCommitted && position >= stable && position < mark ? h("b", { class: "warn" }, `, and cannot read past the last stable offset, although the high watermark is ${mark}.`) : ".", ` It ${clientSummary(context, node)}.`);
   const where = ` on ${run.name(replica.node)}, ${run.part(replica, event).part === "leader" ? "the leader" : "which does not act as leader now"}`;
-  return h("section", { "data-partition": partition.name }, h("h2", {}, partition.name, h("small", {}, where)), h("div", { class: "strip" }, ...line), ...openTransactions(moment, partition, replica), ...readers.map(reader));
+  return h("section", { "data-partition": partition.name }, h("h2", {}, partition.name, h("small", {}, where)), h("div", { class: "strip" }, ...line), ...openTransactions(context, partition, replica), ...readers.map(reader));
 }
 
-/** @param {Moment} moment */
-export function transactionView(moment) {
-  const { partitions, transactions } = moment.run.trace;
+/** @param {ViewContext} context */
+export function transactionView(context) {
+  const { partitions, transactions } = context.run.trace;
   const written = partitions.filter(({ batches }) => batches?.some((batch) => batch.producer_id !== undefined));
-  const all = [...new Set([moment.partition ?? [], written].flat())];
+  const all = [...new Set([context.partition ?? [], written].flat())];
   const more = (/** @type {number} */ count, /** @type {string} */ what) => count > 0 && h("small", {}, `and ${count} more ${what}`);
   return [
-    h("section", {}, h("h2", {}, "Transaction coordinator", h("small", {}, " one row for each producer's transactional.id")), trackAxis(moment), ...transactions.slice(0, TRANSACTION_LIMITS.ids).map((one) => coordinatorRow(moment, one)), more(transactions.length - TRANSACTION_LIMITS.ids, "transactional ids")),
-    ...all.slice(0, TRANSACTION_LIMITS.partitions).map((partition) => transactionalLog(moment, partition)),
+    h("section", {}, h("h2", {}, "Transaction coordinator", h("small", {}, " one row for each producer's transactional.id")), trackAxis(context), ...transactions.slice(0, TRANSACTION_LIMITS.ids).map((one) => coordinatorRow(context, one)), more(transactions.length - TRANSACTION_LIMITS.ids, "transactional ids")),
+    ...all.slice(0, TRANSACTION_LIMITS.partitions).map((partition) => transactionalLog(context, partition)),
     more(all.length - TRANSACTION_LIMITS.partitions, "partitions"),
   ];
 }

@@ -28,7 +28,7 @@ function chance(seed = 1) {
  * @param {Trace} trace
  * @param {number} event
  */
-function told(trace, event) {
+function expectedReplicas(trace, event) {
   /** @type {<T>(changes: [number, T][]) => T | undefined} */
   const is = (changes) => changes.filter(([from]) => from <= event).at(-1)?.[1];
   const partition = trace.partitions[0];
@@ -74,7 +74,7 @@ for (const story of STORIES) {
       await page.evaluate((event) => (location.hash = `#${event}`), next(trace.times.length));
       const { event, replicas } = await shown(page);
       compared.add(event);
-      assert.deepEqual(replicas, told(trace, event), `after event ${event}`);
+      assert.deepEqual(replicas, expectedReplicas(trace, event), `after event ${event}`);
     }
     assert(compared.size > MOMENTS / 3, `only ${compared.size} distinct events were compared`);
     await page.close();

@@ -24,11 +24,11 @@ export class Clerk {
    * Sends a request after all earlier requests have completed.
    * @param {object} question
    * @param {number} time the time limit of a search, in milliseconds
-   * @param {(told: any) => void} onTold
+   * @param {(progress: any) => void} onProgress
    * @returns {Promise<Answer>}
    */
-  ask(question, time, onTold = () => {}) {
-    const answer = this.last.then(async () => this.now(await this.module, question, time, onTold));
+  ask(question, time, onProgress = () => {}) {
+    const answer = this.last.then(async () => this.now(await this.module, question, time, onProgress));
     this.last = answer.catch(() => {});
     return answer;
   }
@@ -37,10 +37,10 @@ export class Clerk {
    * @param {WebAssembly.Module} module
    * @param {object} question
    * @param {number} time
-   * @param {(told: any) => void} onTold
+   * @param {(progress: any) => void} onProgress
    * @returns {Promise<Answer>}
    */
-  now(module, question, time, onTold) {
+  now(module, question, time, onProgress) {
     const worker = (this.worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" }));
     const wait = () => setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s without progress: the run may never end`), SILENCE);
     let late = wait();
@@ -48,10 +48,10 @@ export class Clerk {
     const answer = new Promise((resolve, reject) => {
       this.leave = reject;
       worker.onmessage = ({ data }) => {
-        if (data.told) {
+        if (data.progress) {
           clearTimeout(late);
           late = wait();
-          onTold(data.told);
+          onProgress(data.progress);
         } else if (data.ended) resolve(data.ended);
         else this.stop(data.broke, Error);
       };

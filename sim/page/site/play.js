@@ -198,15 +198,15 @@ class Playground {
   /**
    * Sends a request to the runner. If it fails, shows the error.
    * @param {object} question
-   * @param {(told: any) => void} onTold
+   * @param {(progress: any) => void} onProgress
    * @returns {Promise<any>} the response, or null if the request failed
    */
-  async ask(question, onTold = () => {}) {
+  async ask(question, onProgress = () => {}) {
     this.works.hidden = true;
     this.stop.hidden = false;
     this.stop.focus();
     try {
-      const { answer, problems } = await this.runner.ask(question, TIME, onTold);
+      const { answer, problems } = await this.runner.ask(question, TIME, onProgress);
       if (!problems) return { answer };
       this.results.problems(problems, (at) => this.editor.goTo(at));
     } catch (error) {

@@ -11,8 +11,8 @@ let until = 0;
 addEventListener("message", (/** @type {MessageEvent<Order>} */ { data: { module, question, time } }) => {
   until = performance.now() + time;
   try {
-    trial ??= new Trial(module, (told) => {
-      postMessage({ told });
+    trial ??= new Trial(module, (progress) => {
+      postMessage({ progress });
       return performance.now() < until;
     });
     postMessage({ ended: trial.ask(question) });
